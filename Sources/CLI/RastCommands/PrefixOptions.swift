@@ -5,10 +5,26 @@ internal import RastJSON
 internal import RastProgramSupport
 
 /// The option of commands that destroy keys by prefix, or that add a prefix to names or strip it.
-struct PartialPrefixOption: ParsableArguments {
+struct PartialPrefixOption: PrefixConsent {
     @Flag(help: "Accept a prefix that is not a name with a separator: tenants/1 also matches tenants/10.")
     var yes = false
 
+    /// Whether a node refuses to delete, revert or purge this prefix without `partial`.
+    static func isPartial(_ prefix: [UInt8]) -> Bool { PrefixFlaw(of: prefix) != nil }
+}
+
+/// The same option for commands that also ask for an ``UndoVerdict``.
+struct BulkChangeOption: PrefixConsent {
+    @Flag(
+        help: "Accept a change too large to undo, or a partial prefix: tenants/1 also matches tenants/10.")
+    var yes = false
+}
+
+protocol PrefixConsent: ParsableArguments {
+    var yes: Bool { get }
+}
+
+extension PrefixConsent {
     /// Refuses a prefix with a `PrefixFlaw`. Each command has its own rule for an empty prefix.
     func check(_ prefix: [UInt8]) throws(UsageError) {
         guard !yes, let flaw = PrefixFlaw(of: prefix) else { return }
@@ -18,9 +34,6 @@ struct PartialPrefixOption: ParsableArguments {
     func check(_ keys: KeySelection) throws(UsageError) {
         if case .prefix(let prefix) = keys { try check(prefix) }
     }
-
-    /// Whether a node refuses to delete, revert or purge this prefix without `partial`.
-    static func isPartial(_ prefix: [UInt8]) -> Bool { PrefixFlaw(of: prefix) != nil }
 }
 
 /// The option of commands that turn a prefix into a configuration.

@@ -22,7 +22,7 @@ public enum Route: UInt8, CaseIterable, Sendable {
     /// The paths of etcd's API. Its clients call those of `etcdLogin` before they have a token.
     case etcd, etcdLogin, version, health
     case tokens, namedToken, revert, importKeys, terraform, undo, usage, clientUsage, quotas
-    case lock, election
+    case lock, election, undoCheck
 
     private enum PathPattern {
         case exact(StaticString)
@@ -77,6 +77,7 @@ public enum Route: UInt8, CaseIterable, Sendable {
         case .importKeys: (.exact("/import"), .post)
         case .terraform: (.prefix("/terraform/", "key"), .locking)
         case .undo: (.exact("/undo"), .post)
+        case .undoCheck: (.exact("/undo/check"), .post)
         case .usage: (.exact("/usage"), .get)
         case .clientUsage: (.exact("/usage/clients"), .get)
         case .quotas: (.exact("/quotas"), .getPutDelete)

@@ -43,7 +43,7 @@ public enum Permission: Equatable, Sendable {
             .importKeys, .clientUsage, .changeQuota:
             self = .admin
         case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options, .etcd,
-            .revert, .quotas:
+            .revert, .undoCheck, .quotas:
             self = .anyToken
         }
     }

@@ -94,12 +94,6 @@ public func jsonObject(_ members: KeyValuePairs<String, [UInt8]?>) -> [UInt8] {
     return text + "}".utf8
 }
 
-/// The length of the longest prefix that all these keys have.
-package func commonPrefixCount(of keys: [[UInt8]]) -> Int {
-    let first = keys.first ?? []
-    return keys.reduce(first.count) { count, key in zip(first.prefix(count), key).prefix { $0 == $1 }.count }
-}
-
 /// A key in quotes, for messages.
 package func quoted(_ key: [UInt8]) -> String { "\"\(printable(key, charactersMax: 100))\"" }
 

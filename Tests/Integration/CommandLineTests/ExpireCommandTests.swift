@@ -35,14 +35,18 @@ extension CLI {
             try shell.run("rast put k v --keep-ttl --ttl 1h", 2, "cannot be used together")
         }
 
-        @Test("a put and an edit keep the TTL or lease, unless --ttl none removes it")
+        @Test("a put keeps a lease and needs a choice about a TTL, and an edit keeps both")
         func keptExpiry() throws {
             let shell = try session()
             try shell.run(#"curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'"#)
             for write in [
                 "rast put k 2", "rast put k 2 --content-type a/b", "EDITOR='printf 2 >' rast edit k",
             ] {
-                try shell.run(#"rast put k 1 --ttl 1h; \#(write); holds '.value == "2" and .ttl > 3000'"#)
+                let isPut = write.hasPrefix("rast put")
+                try shell.run("rast put k 1 --ttl 1h")
+                if isPut { try shell.run(write, 1, "nothing was stored", "--keep-ttl", "--ttl none") }
+                try shell.run(
+                    #"\#(write) \#(isPut ? "--keep-ttl" : ""); holds '.value == "2" and .ttl > 3000'"#)
                 try shell.run(#"rast put k 1 --lease 7; \#(write); holds '.value == "2" and .lease == "7"'"#)
             }
             try shell.run("rast put k 3 --ttl none; holds '.ttl == null and .lease == null'")

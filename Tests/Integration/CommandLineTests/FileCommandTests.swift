@@ -109,16 +109,36 @@ extension CLI {
             try shell.run("echo n=1 | rast import - --prefix a/ --prune", 0, "0 deleted", #""a/held", "a/t""#)
         }
 
-        @Test("settings leave out expiring keys, and their import keeps the TTL of a key")
+        @Test("settings leave out expiring keys, and their import needs a choice about a TTL")
         func expiringSettings() throws {
             try node.grant(7)
             try node.put(["a/held"], "x", lease: 7)
             try shell.run("rast put a/t 1 --ttl 1h; rast export a/ --format env", 1, "no permanent keys")
             try shell.run("rast put a/p 1; rast export a/ --format env >e", 0, #""a/held", "a/t""#)
             #expect(try shell.run("cat e; rast export a/ --to out &>/dev/null; ls out") == "p=1\np\n")
-            try shell.run("echo t=1 | rast import - --prefix a/", 0, "1 unchanged")
-            try shell.run("echo t=2 | rast import - --prefix a/", 0, "1 changed")
+            for value in [1, 2] {
+                try shell.run(
+                    "echo t=\(value) | rast import - --prefix a/", 1, #""a/t""#, "--keep-ttl", "--ttl none")
+            }
+            try shell.run("echo t=1 | rast import - --prefix a/ --ttl 1h", 2, "only none")
+            try shell.run("echo t=1 | rast import - --prefix a/ --keep-ttl", 0, "1 unchanged")
+            try shell.run("echo t=2 | rast import - --prefix a/ --keep-ttl", 0, "1 changed")
             try shell.run(#"api /kv/a/t?format=json | jq -e '.value == "2" and .ttl > 3000'"#)
+        }
+
+        @Test(
+            "an import overwrites a concurrent write, but does not remove its TTL",
+            arguments: [("", Int32(0), "imported"), ("--ttl 1h", 1, "concurrent")])
+        func concurrentTTL(option: String, status: Int32, value: String) throws {
+            let port = try #require(URL(string: node.url)?.port)
+            let proxy = try TamperingProxy(
+                before: UInt16(port),
+                .runs(after: #"{"get":"#) { [shell] in _ = try? shell.run("rast put k concurrent \(option)") }
+            )
+            defer { proxy.end() }
+            try shell.run(
+                "echo k=imported | rast import - --timeout 1m --endpoints 127.0.0.1:\(proxy.port)", status)
+            #expect(try shell.run("rast get k") == value)
         }
 
         @Test("pairs with Key and Value are decoded as Base64 only in a dump of Consul")

@@ -141,41 +141,71 @@ extension CLI {
                 "rast put a 1; TZ=CET-1CEST,M3.5.0,M10.5.0/3 rast get a --at '\(typed)'", 1, meaning)
         }
 
-        @Test("a delete that no revert can undo says so, also beforehand")
-        func noUndo() throws {
-            let shell = try session("--versions-bytes 1000 --history-bytes 1000")
-            try shell.run("seq 1000 | rast put cache/a -")
-            for option in ["--dry-run", ""] {
-                let text = try shell.run(
-                    "rast delete --prefix cache/ \(option)", 0, "cannot be undone", "version history limit")
-                #expect(!text.contains("rast undo"))
+        @Test(
+            "a bulk change that could not be undone needs --yes, also in a dry run",
+            arguments: [
+                "delete --prefix a/", "delete --all", "import new --prefix a/ --prune",
+                "import both --prefix a/",
+                "revert --prefix a/ --to 2", "undo 3", "move --prefix a/ b/", "copy other a/large --force",
+                "txn delete.json",
+            ])
+        func noUndo(change: String) throws {
+            let shell = try session("--versions-bytes 1000")
+            try shell.run(
+                """
+                rast put other 1; seq 1000 | rast put a/large -; rast export >before
+                echo b=1 >new; printf 'b=1\\nlarge=1\\n' >both
+                echo '{"then":[{"delete":{"prefix":"a/"}}]}' >delete.json
+                """)
+            for option in change.hasPrefix("txn") ? [""] : ["--dry-run", ""] {
+                try shell.run("rast \(change) \(option)", 1, "cannot be undone", "`rast backup . ", "--yes")
             }
-        }
-
-        @Test("the dry run of an import says what no revert can undo")
-        func noImportUndo() throws {
-            let shell = try session("--versions-bytes 1000 --history-bytes 1000")
-            try shell.run("seq 1000 | rast put app/old -; mkdir new; echo 2 >new/b")
-            try shell.run("rast import new --prefix app/ --prune --dry-run", 0, "too large to undo")
-        }
-
-        @Test("the dry run of a revert warns if the values that it replaces may be too large to keep")
-        func noRevertUndo() throws {
-            let shell = try session("--versions-bytes 1000 --history-bytes 1000")
-            try shell.run("rast put other 1; seq 1000 | rast put app/new -")
-            try shell.run("rast revert --prefix app/ --to 2 --dry-run", 0, "too large to undo")
-        }
-
-        @Test("an undo that could not be tried is not promised")
-        func untriedUndo() throws {
-            let shell = try session("--tokens tokens")
-            shell.profile += "; export RAST_TOKEN=$(cat 'my token')"
-            try shell.run("rast token create writer --grant a/:w --to writer && rast put a/b 1")
-            let text = try shell.run(
-                "rast delete --prefix a/ --token-file writer", 0, "not known whether", "read and write",
-                "to try it: rast undo"
-            )
+            try shell.run("rast export | cmp - before")
+            let text = try shell.run("rast \(change) --yes", 0, "cannot be undone", "to try it: rast undo 4 ")
             #expect(!text.contains("to undo this"))
+        }
+
+        @Test("an import counts only the keys that it changes")
+        func unchangedKeys() throws {
+            let shell = try session("--versions-bytes 1000")
+            try shell.run("rast put a/a 1; seq 1000 | rast put a/large -; rast put a/z 1")
+            try shell.run("printf 'a=2\\nz=2\\n' | rast import - --prefix a/", 0, "to undo this")
+        }
+
+        @Test(
+            "nothing is refused for keys that have no history",
+            arguments: [("1000", "--ttl 1h", "values with a TTL"), ("0", "", "keeps no versions")])
+        func noHistory(budget: String, option: String, words: String) throws {
+            let shell = try session("--versions-bytes \(budget)")
+            try shell.run("seq 1000 | rast put a/large - \(option); rast delete --prefix a/", 0, words)
+        }
+
+        @Test("a token that may only write gets the same verdict")
+        func writerVerdict() throws {
+            let shell = try session("--tokens tokens --versions-bytes 1000")
+            shell.profile += "; export RAST_TOKEN=$(cat 'my token')"
+            try shell.run("rast token create writer --grant a/:w --to writer")
+            try shell.run("rast put a/small/k 1; seq 1000 | rast put a/large -")
+            try shell.run("rast delete --prefix a/ --token-file writer", 1, "the old values exceed")
+            try shell.run("rast delete --prefix a/small/ --token-file writer", 0, "to undo this")
+        }
+
+        @Test(
+            "each way back restores a permanent value whose key was given a TTL",
+            arguments: ["rast put f/a on --ttl 1h", "rast expire f/a 1h"],
+            [
+                "rast undo 4", "rast revert f/a", "rast revert --prefix f/ --to 3", "rast import saved.gz",
+                "rast import before", "rast put f/a off --ttl none",
+                "echo f/a=off | rast import - --format properties --ttl none",
+            ])
+        func takenBackTTL(change: String, repair: String) throws {
+            let shell = try session()
+            try shell.run("rast put f/a older; rast put f/a off; rast backup saved.gz; rast export >before")
+            try shell.run(change)
+            try shell.run("rast diff f/ --from 3 --exit-code", 1, #"Expiry of "f/a" differs"#)
+            try shell.run("rast diff --key f/a --from 3 -o json | jq -e .ttlChanged")
+            try shell.run("rast import saved.gz --dry-run --detailed-exit-code", 4, "1 changed")
+            try shell.run("\(repair) && rast export | cmp - before")
         }
 
         @Test("an undo names the keys that it leaves out")

@@ -286,10 +286,11 @@ struct VersionRunTests {
         let (range, now) = (Modelled.folder("app/a"), model.present)
         #expect(model.plan("app/a", to: held) == [0, 1])
         #expect(model.plan("app/persisted", to: held) == (events == 1 ? nil : [0, 0]))
-        let added = try model.store.differences(in: range, from: held, to: now, limit: 10).changed
-        #expect(added.map { $0.old == nil } == [true])
-        let removed = try model.store.differences(in: range, from: now, to: held, limit: 10).changed
-        #expect(removed.map { $0.new == nil } == [true])
+        // A diff must not claim that the key was absent.
+        for (old, new) in [(held, now), (now, held)] {
+            let page = try model.store.differences(in: range, from: old, to: new, limit: 10)
+            #expect([page.changed.count, page.skipped.count] == [0, 1])
+        }
         // A read is exact or refused.
         let read = try? model.store.rewound(to: held, for: PastKeys(range))
         #expect(read?.count(in: range) == (events == 1 ? nil : 1))

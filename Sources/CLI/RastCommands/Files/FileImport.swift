@@ -31,11 +31,15 @@ struct FileImport: ParsableArguments {
     var prefix: String?
     @Option(help: .value("prefix", "Import only the names in SOURCE with this prefix."))
     var select: String?
-    @OptionGroup var partial: PartialPrefixOption
+    @OptionGroup var consent: BulkChangeOption
     @Flag(help: "Delete keys under --prefix (or else --select) that are not in SOURCE.")
     var prune = false
     @Flag(help: "Rewrite unchanged keys too, if their YAML or JSON type is not recorded.")
     var retype = false
+    @Flag(help: "Keep the TTL of existing keys for which SOURCE has none.")
+    var keepTtl = false
+    @Option(help: .value("none", "Remove the TTL of existing keys for which SOURCE has none."))
+    var ttl: String?
     @Flag(help: "Preview the changes without writing anything.")
     var dryRun = false
     @Flag(help: "With --dry-run: print a unified diff of the values.")
@@ -52,7 +56,8 @@ struct FileImport: ParsableArguments {
 
     var isGiven: Bool {
         prefix != nil || select != nil || prune || dryRun || diff || differences.isGiven || format != nil
-            || hidden != nil || document != nil || retype || partial.yes || output != .text
+            || hidden != nil || document != nil || retype || consent.yes || output != .text || keepTtl
+            || ttl != nil
     }
 
     func run(_ source: String, into options: ClientOptions) throws {
@@ -81,25 +86,32 @@ struct FileImport: ParsableArguments {
                 .map(moved)
             plan = try ImportPlan(
                 entries, pruning: prune ? target : nil, sparing: spared, readsPruned: diff, retypes: retype,
-                in: &store)
+                ttlChoice: keepTtl ? .keep : ttl == nil ? .unspecified : .remove, in: &store)
         } catch let error as EntryError {
             throw EntryError("\(error) Nothing was changed.")
         }
         if !dryRun, plan.changes.contains(where: { $0.kind == .delete }) {
             options.nameCluster(before: "pruning")
         }
-        defer {
-            if prune || plan.changes.count > 1, var client = try? options.client() {
-                UndoLine.print(for: store.revisions, options, with: &client)
-            }
-        }
+        var client = try options.client()
+        let verdict = try self.verdict(about: plan.changes, with: &client)
+        if !dryRun { try verdict?.require(isAccepted: consent.yes, options) }
+        defer { if let verdict { UndoLine.print(for: store.revisions, verdict, options, with: &client) } }
         try carryOut(plan, in: &store)
-        if dryRun, plan.changes.contains(where: { $0.kind != .add }), prune || plan.changes.count > 1 {
-            var client = try options.client()
-            KeySelection(folderOf: plan.changes.map(\.entry.key), below: target).warnOfChange(with: &client)
-        }
         if diff { differences.explainMasks(in: plan.changes.compactMap(\.difference)) }
+        if dryRun { try verdict?.require(isAccepted: consent.yes, isDryRun: true, options) }
         try differences.exit(isDifferent: !plan.changes.isEmpty)
+    }
+
+    /// Nil for an import that is no bulk change.
+    private func verdict(
+        about changes: [EntryChange], with client: inout ClusterClient
+    ) throws -> UndoVerdict? {
+        guard changes.count > (prune ? 0 : 1) else { return nil }
+        let displaced = AffectedKeys(keys: changes.filter { $0.kind != .add }.map(\.entry.key))
+        var verdict = try UndoVerdict(about: displaced, with: &client)
+        verdict.skippedCount += changes.count { $0.kind == .add && $0.entry.expires }
+        return verdict
     }
 
     private func checkOptions() throws(UsageError) {
@@ -108,6 +120,8 @@ struct FileImport: ParsableArguments {
                 "--diff, --exit-code, --detailed-exit-code and --no-mask-secrets require --dry-run.")
         }
         try differences.check()
+        try refuse("--keep-ttl", with: "--ttl", if: keepTtl && ttl != nil)
+        if ttl ?? "none" != "none" { throw UsageError("--ttl of an import accepts only none.") }
         guard let document else { return }
         if document < 1 { throw UsageError("--document expects a positive number, not \(document).") }
         if format ?? .yaml != .yaml { throw UsageError("--document applies only to YAML.") }
@@ -118,13 +132,13 @@ struct FileImport: ParsableArguments {
         if prune, target.isEmpty {
             throw UsageError("--prune requires a non-empty --prefix or --select, such as app/.")
         }
-        if !partial.yes, prefix == "" || select == "" {
+        if !consent.yes, prefix == "" || select == "" {
             throw UsageError(
                 "\(prefix == "" ? "--prefix" : "--select") is empty. Specify a folder, such as app/, or add "
                     + "--yes if you mean the empty prefix.")
         }
-        if target != selected { try partial.check(selected) }
-        if target != selected || prune { try partial.check(target) }
+        if target != selected { try consent.check(selected) }
+        if target != selected || prune { try consent.check(target) }
     }
 
     private func checkSelection(

@@ -105,6 +105,7 @@ final class SourceFile {
                 type.isEmpty ? MediaType.unspecified.description : String(decoding: type, as: UTF8.self)
             entry.ttl = record.expiry.end?.seconds(from: store.clusterTime)
             entry.lease = record.lease == 0 ? nil : "\(record.lease)"
+            entry.statesExpiry = true
             entries.append(entry)
             return true
         }

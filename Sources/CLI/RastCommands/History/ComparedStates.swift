@@ -4,7 +4,7 @@ internal import RastClientCore
 internal import RastProgramSupport
 
 struct ComparedStates {
-    typealias Values = [[UInt8]: (value: [UInt8], type: [UInt8]?)]
+    typealias Values = [[UInt8]: (value: [UInt8], type: [UInt8]?, hasTTL: Bool)]
 
     /// For a prefix, they have only the keys that differ.
     private(set) var old = Values()
@@ -15,6 +15,12 @@ struct ComparedStates {
 
     /// Whether all keys were compared, except the skipped ones.
     var isComplete: Bool { unknown.isEmpty && gaps.isEmpty }
+    /// The keys that have a TTL in only one of the states, in byte order.
+    var keysWithChangedTTL: [[UInt8]] {
+        old.filter { new[$0.key]?.hasTTL == !$0.value.hasTTL }.keys.sorted {
+            $0.lexicographicallyPrecedes($1)
+        }
+    }
     var isEmpty: Bool { old.isEmpty && new.isEmpty && skipped.isEmpty && isComplete }
 
     /// Without `newer`, the new state is the present one.
@@ -51,7 +57,8 @@ struct ComparedStates {
         guard response.isSuccess else {
             throw moment?.refusal(response, of: .key(key), with: &client) ?? refused(response)
         }
-        return [key: (response.body, response.field("Rast-Content-Type") ?? response.field("Content-Type"))]
+        let type = response.field("Rast-Content-Type") ?? response.field("Content-Type")
+        return [key: (response.body, type, response.field("Rast-TTL") != nil)]
     }
 
     /// Adds a page, and returns its document.
@@ -63,7 +70,7 @@ struct ComparedStates {
         func add(_ entry: JSONValue?, to values: inout Values) {
             guard let entry, let key = entry["keyBase64"]?.base64 ?? entry["key"]?.bytes else { return }
             let value = entry["encoding"]?.string == "base64" ? entry["value"]?.base64 : entry["value"]?.bytes
-            values[key] = (value ?? [], entry["contentType"]?.bytes)
+            values[key] = (value ?? [], entry["contentType"]?.bytes, entry["ttl"] != nil)
         }
         for difference in differences {
             add(difference["old"], to: &old)

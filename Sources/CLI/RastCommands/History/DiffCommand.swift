@@ -15,9 +15,10 @@ struct DiffCommand: ParsableCommand {
             listed by name only, secrets are masked, and control characters are escaped. Times without a \
             time zone are local.
 
-            Locks and keys with a TTL or lease are skipped, unless you use --key. Keys whose versions are \
-            gone cannot be compared, so --exit-code and --detailed-exit-code fail if all others are equal. \
-            Standard error lists both kinds of keys.
+            A permanent key that has been given a TTL counts as changed. Other keys with a TTL or lease, and \
+            locks, are skipped unless you use --key. Keys whose versions are gone cannot be compared, so \
+            --exit-code and --detailed-exit-code fail if all others are equal. Standard error lists both \
+            kinds of keys.
 
             To compare two folders, run diff on the output of `rast export --format yaml`.
 
@@ -68,9 +69,17 @@ struct DiffCommand: ParsableCommand {
         }
         let differences = ValueDifference.all(from: old.mapValues(\.value), to: new.mapValues(\.value))
         let diff = UnifiedDiff(oldLabel: older.text, newLabel: newer?.text ?? "now")
-        for difference in differences.map(report.shown) {
-            try writeOutput(
-                output == .json ? JSONWriter.line(difference.write) : Array(diff.text(of: difference).utf8))
+        let changedTTLs = states.keysWithChangedTTL
+        if output == .json {
+            try writeJSON(differences, changedTTLs: changedTTLs, of: states)
+        } else {
+            for difference in differences.map(report.shown) {
+                try writeOutput(Array(diff.text(of: difference).utf8))
+            }
+            for key in changedTTLs {
+                let (from, to) = new[key]?.hasTTL == true ? ("no TTL", "a TTL") : ("a TTL", "no TTL")
+                try writeLine("Expiry of \(quoted(key)) differs: \(from) before, \(to) after")
+            }
         }
         report.explainMasks(in: differences)
         let retyped = old.keys.filter { new[$0] != nil && new[$0]?.type != old[$0]?.type }
@@ -80,9 +89,24 @@ struct DiffCommand: ParsableCommand {
         }
         states.explainOmissions()
         if states.isEmpty { try explainAbsence(of: keys, with: &client) }
-        try report.exit(isDifferent: !differences.isEmpty)
+        try report.exit(isDifferent: !differences.isEmpty || !changedTTLs.isEmpty)
         if report.setsExitStatus, !states.isComplete {
             throw failed("the other keys are equal, but the states may differ.")
+        }
+    }
+
+    private func writeJSON(
+        _ differences: [ValueDifference], changedTTLs: [[UInt8]], of states: ComparedStates
+    ) throws {
+        let sameValues = changedTTLs.filter { states.old[$0]?.value == states.new[$0]?.value }
+            .map { ValueDifference(of: $0, keeping: states.new[$0]?.value) }
+        let flagged = Set(changedTTLs)
+        for difference in (differences + sameValues).map(report.shown) {
+            let line = JSONWriter.line { json in
+                difference.write(to: &json)
+                if flagged.contains(difference.key) { json.field("ttlChanged", true) }
+            }
+            try writeOutput(line)
         }
     }
 

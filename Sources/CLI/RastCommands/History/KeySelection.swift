@@ -28,20 +28,6 @@ enum KeySelection {
         }
     }
 
-    /// The innermost folder that has all these keys, but no shorter than their known prefix.
-    init(folderOf keys: [[UInt8]], below prefix: [UInt8]) {
-        let shared = Self.typable(keys.first ?? []).prefix(commonPrefixCount(of: keys))
-        let folder = shared.lastIndex(of: UInt8(ascii: "/")).map { Array(shared[...$0]) } ?? []
-        self = .prefix(folder.count > prefix.count ? folder : prefix)
-    }
-
-    /// The beginning of a key that a command line can have: UTF-8 without NUL.
-    private static func typable(_ key: [UInt8]) -> [UInt8] {
-        let text = String(decoding: key, as: UTF8.self).utf8
-        let valid = text.elementsEqual(key) ? key[...] : key.prefix { $0 < 0x80 }
-        return Array(valid.prefix { $0 != 0 })
-    }
-
     /// Commands refuse such a prefix before any request, unless they have --yes.
     private var isPartial: Bool {
         if case .prefix(let prefix) = self { PartialPrefixOption.isPartial(prefix) } else { false }
@@ -84,8 +70,7 @@ enum KeySelection {
         return result
     }
 
-    /// Without a moment, a dry run plans the revert that would undo a deletion of these keys.
-    func revertRequest(to moment: PastMoment?, isDryRun: Bool) -> ClientRequest {
+    func revertRequest(to moment: PastMoment, isDryRun: Bool) -> ClientRequest {
         func text(_ bytes: [UInt8]) -> [UInt8] { jsonString(String(decoding: bytes, as: UTF8.self)) }
         func flag(_ isSet: Bool) -> [UInt8]? { isSet ? Array("true".utf8) : nil }
         let (key, prefix, isAll): ([UInt8]?, [UInt8]?, Bool) =
@@ -98,8 +83,8 @@ enum KeySelection {
         if isDryRun { request.retryAsRead() } else { request.addIdempotencyKey() }
         request.attach(
             json: jsonObject([
-                "key": key, "prefix": prefix, "all": flag(isAll), "to": moment?.json,
-                "partial": flag(isPartial), "dryRun": flag(isDryRun), "afterDelete": flag(moment == nil),
+                "key": key, "prefix": prefix, "all": flag(isAll), "to": moment.json,
+                "partial": flag(isPartial), "dryRun": flag(isDryRun),
             ]))
         return request
     }

@@ -10,8 +10,9 @@ struct RevertCommand: ParsableCommand {
         abstract: "Roll back a key or folder to an earlier state.",
         discussion: """
             Atomically restores changed and deleted keys, deletes keys that were created later, and prints \
-            the new revision. Locks and keys with a TTL or lease are skipped. If the history is \
-            incomplete, nothing is changed. Times without a time zone are local.
+            the new revision. A permanent value is restored even if its key has been given a TTL. Other \
+            keys with a TTL or lease, and locks, are skipped. If the history is incomplete, nothing is \
+            changed. Times without a time zone are local.
 
             To reverse a single change and keep later ones, use `rast undo`.
 
@@ -35,14 +36,14 @@ struct RevertCommand: ParsableCommand {
     var to: String?
     @Flag(help: "Preview which keys would be restored or deleted.")
     var dryRun = false
-    @OptionGroup var partial: PartialPrefixOption
+    @OptionGroup var consent: BulkChangeOption
     @Option(help: "text: the revision, or the keys of a dry run; json: the node's response.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
         let keys = try KeySelection(name, isPrefix: prefix, isAll: all)
-        try partial.check(keys)
+        try consent.check(keys)
         if prefix || all, !dryRun { options.nameCluster(before: "reverting") }
         let named = try to.map { try PastMoment($0, option: "--to", options) }
         if named == nil, case .prefix = keys {
@@ -50,7 +51,11 @@ struct RevertCommand: ParsableCommand {
         }
         var client = try options.client()
         let moment = try named ?? lastDifferentValue(of: keys, with: &client)
-        let response = try client.send(keys.revertRequest(to: moment, isDryRun: dryRun))
+        // A single key is overwritten as readily as by `rast put`.
+        let isAccepted = consent.yes || !(prefix || all)
+        let (response, verdict) = try client.sendAfterDryRun(
+            { keys.revertRequest(to: moment, isDryRun: $0) }, isDryRun: dryRun, isAccepted: isAccepted,
+            options)
         if response.status == 410 { printError("nothing was changed.") }
         guard response.isSuccess else {
             throw moment.refusal(response, of: keys, isRevert: true, with: &client)
@@ -62,7 +67,7 @@ struct RevertCommand: ParsableCommand {
         }
         if output == .json { try writeOutput(response.body) }
         if case .key = keys, result.skipped > 0 {
-            throw failed("nothing was changed: \(keys.text) is or was a lock, or had a TTL or lease.")
+            throw failed("nothing was changed: \(keys.text) is a lock, or has or had a TTL or lease.")
         }
         if output == .text { try result.writeText(isDryRun: dryRun) }
         let other = result.skipped > 0 ? "other " : ""
@@ -76,8 +81,8 @@ struct RevertCommand: ParsableCommand {
                     + "\(hint) See its revisions: \(keys.command("history", options.words))")
         }
         guard result.isChange else { return }
-        if !dryRun { return UndoLine.print(for: [result.revision], options, with: &client) }
-        if case .prefix = keys { keys.warnOfRevert(with: &client) }
+        if dryRun { return try verdict.require(isAccepted: isAccepted, isDryRun: true, options) }
+        UndoLine.print(for: [result.written], verdict, options, with: &client)
     }
 
     /// Refuses if the last change has undone an earlier one: another user may just have reverted the key.

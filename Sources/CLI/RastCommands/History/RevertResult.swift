@@ -1,5 +1,6 @@
 // Prints the response to a revert or an undo.
 internal import RastClientCore
+internal import RastImportExport
 internal import RastProgramSupport
 
 struct RevertResult {
@@ -16,6 +17,7 @@ struct RevertResult {
     }
 
     var isChange: Bool { restored > 0 || deleted > 0 }
+    var written: WrittenRevision { WrittenRevision(revision, keyCount: Int(clamping: restored + deleted)) }
     var skipped: UInt64 { document["skipped"]?.number ?? 0 }
     var skippedText: String {
         "skipped because of a lock, TTL or lease: \(names("skipped").joined(separator: ", "))"

@@ -4,7 +4,7 @@ internal import RastClientCore
 /// The last change of a key, and the value that it has replaced.
 ///
 /// Writing the same value and content type again is not a change, because a pipeline that is run twice must
-/// not hide the good value.
+/// not hide the good value. Giving the key a TTL is a change.
 struct RevertTarget {
     /// The write that has introduced the key's current state.
     let lastChange: JSONValue
@@ -17,25 +17,31 @@ struct RevertTarget {
 
     /// `versions` are the rows of the key's history, newest first. Nil if there are none.
     init?(_ versions: [JSONValue]) {
-        let states = Self.withoutRepeats(versions)
+        let hasTTL = versions.first?["ttl"] != nil
+        func areEqual(_ one: JSONValue, _ other: JSONValue) -> Bool {
+            Self.haveSameContent(one, other) && (!hasTTL || (one["ttl"] == nil) == (other["ttl"] == nil))
+        }
+        let states = Self.withoutRepeats(versions, by: areEqual)
         guard let current = states.first else { return nil }
-        let values = Self.withoutRepeats(versions.filter(Self.isPut))
+        let values = Self.withoutRepeats(versions.filter(Self.isPut), by: areEqual)
         lastChange = current
         isRepeated = versions[0]["revision"]?.number != current["revision"]?.number
-        previous = versions.first { Self.isPut($0) && !Self.areEqual($0, current) }
+        previous = versions.first { Self.isPut($0) && !areEqual($0, current) }
         isRestored =
-            Self.isPut(current) && [states, values].contains { $0.count > 2 && Self.areEqual($0[0], $0[2]) }
+            Self.isPut(current) && [states, values].contains { $0.count > 2 && areEqual($0[0], $0[2]) }
     }
 
     /// Keeps the oldest of consecutive equal versions.
-    private static func withoutRepeats(_ versions: [JSONValue]) -> [JSONValue] {
+    private static func withoutRepeats(
+        _ versions: [JSONValue], by areEqual: (JSONValue, JSONValue) -> Bool
+    ) -> [JSONValue] {
         versions.indices.filter { $0 + 1 == versions.count || !areEqual(versions[$0], versions[$0 + 1]) }
             .map { versions[$0] }
     }
 
     private static func isPut(_ version: JSONValue) -> Bool { version["event"]?.string == "put" }
 
-    private static func areEqual(_ one: JSONValue, _ other: JSONValue) -> Bool {
+    private static func haveSameContent(_ one: JSONValue, _ other: JSONValue) -> Bool {
         ["value", "encoding", "contentType"].allSatisfy { one[$0]?.bytes == other[$0]?.bytes }
     }
 }

@@ -12,7 +12,8 @@ struct UndoCommand: ParsableCommand {
         discussion: """
             Atomically restores the keys that REVISION changed and prints the new revision. If any of those \
             keys has been written since, the command fails and shows the conflicting revision; add that \
-            revision to undo both. Locks and keys that have or had a TTL or lease are skipped.
+            revision to undo both. A permanent value is restored even if its key has been given a TTL. \
+            Locks, leased keys and values that had a TTL are skipped.
 
             Use `rast history` to find revisions, or `rast revert` to roll back a whole folder.
 
@@ -29,6 +30,8 @@ struct UndoCommand: ParsableCommand {
     var revisions: [String]
     @Flag(help: "Preview which keys would be restored or deleted.")
     var dryRun = false
+    @Flag(help: "Accept that the values which the undo replaces are too large to keep.")
+    var yes = false
     @Option(help: .value("id", "Fail unless the cluster has this id. The first 16 digits are enough."))
     var cluster: String?
     @Option(help: "text: the revision, or the keys of a dry run; json: the node's response.")
@@ -41,7 +44,8 @@ struct UndoCommand: ParsableCommand {
         }
         let undo = UndoLine(revisions: try parsedRevisions(), cluster: cluster)
         var client = try options.client()
-        let response = try client.send(undo.request(isDryRun: dryRun))
+        let (response, verdict) = try client.sendAfterDryRun(
+            undo.request, isDryRun: dryRun, isAccepted: yes, options)
         guard response.isSuccess else {
             if output == .json { try writeOutput(response.body) }
             let failure = refused(response)
@@ -65,7 +69,9 @@ struct UndoCommand: ParsableCommand {
             isDryRun: dryRun,
             unchanged: "nothing to undo: that change left the values as they were. If it repeated a value, "
                 + "also name the revision that introduced it, which `rast history KEY` lists.")
-        if result.isChange, !dryRun { UndoLine.print(for: [result.revision], options, with: &client) }
+        guard result.isChange else { return }
+        if dryRun { return try verdict.require(isAccepted: yes, isDryRun: true, options) }
+        UndoLine.print(for: [result.written], verdict, options, with: &client)
     }
 
     private func parsedRevisions() throws(UsageError) -> [UInt64] {

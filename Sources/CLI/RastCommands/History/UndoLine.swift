@@ -1,6 +1,7 @@
-// Tries the undo of a change, and prints the command that does it.
+// The request of an undo, and the command that a bulk change prints for it.
 internal import RastBlockingClient
 internal import RastClientCore
+internal import RastImportExport
 internal import RastKeyValue
 
 /// The arguments of `rast undo`.
@@ -9,8 +10,6 @@ struct UndoLine {
     let revisions: [UInt64]
     /// The id of the cluster, or its first 16 digits.
     let cluster: String?
-
-    static let expiringKeys = "undo does not restore locks, or keys with a TTL or lease."
 
     func request(isDryRun: Bool) -> ClientRequest {
         var request = ClientRequest(.post, path: "/undo")
@@ -25,32 +24,24 @@ struct UndoLine {
     }
 
     /// Prints the command that takes back the revisions of one command, or why none does.
-    static func print(for revisions: [UInt64], _ options: ClientOptions, with client: inout ClusterClient) {
+    static func print(
+        for revisions: [WrittenRevision], _ verdict: UndoVerdict, _ options: ClientOptions,
+        with client: inout ClusterClient
+    ) {
         if revisions.isEmpty { return }
-        let id = clusterID(with: &client)
-        let steps = UndoLine(revisions: revisions, cluster: id).tried(with: &client)
-        var (skipped, purpose) = (UInt64(0), "to undo this")
-        for (_, outcome) in steps {
-            switch outcome {
-            case .works(let result): skipped += result.skipped
-            case .impossible(let reason): return printError("this cannot be undone: \(reason)")
-            case .unknown(let reason):
-                if purpose != "to try it" {
-                    printError("it is not known whether this can be undone: \(reason)")
-                }
-                purpose = "to try it"
-            }
+        if verdict.skippedCount >= revisions.reduce(0, { $0 + $1.keyCount }) {
+            return printError("this cannot be undone: \(UndoVerdict.expiringKeys)")
         }
-        if skipped > 0 {
-            guard steps.contains(where: \.outcome.mayChangeKeys) else {
-                return printError("this cannot be undone: \(expiringKeys)")
-            }
-            printError("the undo skips \(keyCount(skipped)): \(expiringKeys)")
+        if let caveat = verdict.caveat {
+            printError(caveat)
+        } else if verdict.skippedCount > 0 {
+            printError("the undo skips \(keyCount(verdict.skippedCount)): \(UndoVerdict.expiringKeys)")
         }
+        let (id, purpose) = (clusterID(with: &client), verdict.caveat == nil ? "to undo this" : "to try it")
         if id == nil {
             printError("the cluster's id is not known: take it from `rast status`, and replace ID.")
         }
-        let commands = steps.map { $0.line.command(options) }
+        let commands = steps(of: revisions).map { UndoLine(revisions: $0, cluster: id).command(options) }
         if commands.count == 1 { return printError("\(purpose): \(commands[0])") }
         printError("\(purpose), in \(commands.count) steps:" + commands.map { "\n  \($0)" }.joined())
     }
@@ -61,39 +52,18 @@ struct UndoLine {
         return status?["cluster"]?["id"]?.string.map { String($0.prefix(16)) }
     }
 
-    private enum DryRunOutcome {
-        case works(RevertResult)
-        case impossible(String)
-        /// The dry run got no answer, was not allowed, or met a later write.
-        case unknown(String)
-
-        var mayChangeKeys: Bool { if case .works(let result) = self { result.isChange } else { true } }
-    }
-
-    /// The dry run, or those of its parts if it is too large for one undo. The latest revisions come first.
-    private func tried(with client: inout ClusterClient) -> [(line: UndoLine, outcome: DryRunOutcome)] {
-        var isTooLarge = revisions.count > Undo.revisionsMax
-        var outcome = DryRunOutcome.unknown("")
-        do {
-            if !isTooLarge {
-                let response = try client.send(request(isDryRun: true))
-                isTooLarge = response.problem?.code == "too_many_keys"
-                outcome =
-                    if response.isSuccess {
-                        .works(try RevertResult(response))
-                    } else if response.status == 410 {
-                        .impossible("the old values exceed the version history limit (--versions-bytes).")
-                    } else {
-                        isTooLarge ? .impossible(response.errorText) : .unknown(response.errorText)
-                    }
+    /// Divides revisions into groups that are small enough for one undo. The latest group comes first.
+    private static func steps(of revisions: [WrittenRevision]) -> [[UInt64]] {
+        var (steps, keys) = ([[UInt64]](), 0)
+        for written in revisions {
+            keys += written.keyCount
+            if keys > Transaction.rangeChangesMax || steps.last?.count ?? .max >= Undo.revisionsMax {
+                steps.append([])
+                keys = written.keyCount
             }
-        } catch {
-            outcome = .unknown("\(error)")
+            steps[steps.count - 1].append(written.revision)
         }
-        guard isTooLarge, revisions.count > 1 else { return [(self, outcome)] }
-        return [revisions[(revisions.count / 2)...], revisions[..<(revisions.count / 2)]].flatMap {
-            UndoLine(revisions: Array($0), cluster: cluster).tried(with: &client)
-        }
+        return steps.reversed()
     }
 
     func command(_ options: ClientOptions) -> String {

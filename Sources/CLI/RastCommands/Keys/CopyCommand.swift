@@ -54,7 +54,7 @@ struct CopyArguments: ParsableArguments {
     var to: String
     @Flag(help: "Treat FROM and TO as folders, and include all keys under FROM.")
     var prefix = false
-    @OptionGroup var partial: PartialPrefixOption
+    @OptionGroup var consent: BulkChangeOption
     @Flag(help: "Overwrite existing keys. Other keys under TO are kept.")
     var force = false
     @Flag(help: "Preview the old and new names without changing anything.")
@@ -92,14 +92,19 @@ struct CopyArguments: ParsableArguments {
         let amount = keyCount(count) + (overwritten > 0 ? ", overwriting \(overwritten)" : "")
         if dryRun {
             try writeNames(of: plan)
-            return printError("would \(verb) \(amount). Nothing was changed.")
+            printError("would \(verb) \(amount). Nothing was changed.")
         }
+        let moved = verb == .move ? plan.keys.map(\.from) : []
+        let verdict = try UndoVerdict(about: AffectedKeys(keys: plan.overwritten + moved), with: &client)
+        try verdict.require(isAccepted: consent.yes, isDryRun: dryRun, options)
+        if dryRun { return }
         let revision = try apply(plan, with: &client)
         let json = #"{"revision":\#(revision),"keys":\#(count),"overwritten":\#(overwritten)}"#
         try writeLine(output == .json ? json : "\(revision)")
         printError("\(verb == .move ? "moved" : "copied") \(amount).")
         if verb == .move, prefix { FolderRules.warnOfRemaining(in: source, with: &client) }
-        UndoLine.print(for: [revision], options, with: &client)
+        let written = WrittenRevision(revision, keyCount: count + moved.count)
+        UndoLine.print(for: [written], verdict, options, with: &client)
     }
 
     private func names() throws(UsageError) -> (source: [UInt8], destination: [UInt8]) {
@@ -116,8 +121,8 @@ struct CopyArguments: ParsableArguments {
             return (source, destination)
         }
         // Otherwise `pay` would also match `payroll/`, and `a/x` would become `payx`.
-        try partial.check(source)
-        try partial.check(destination)
+        try consent.check(source)
+        try consent.check(destination)
         if source.starts(with: destination) || destination.starts(with: source) {
             throw UsageError(
                 "The folders \(quoted(source)) and \(quoted(destination)) overlap. Use a temporary "
@@ -158,12 +163,12 @@ struct CopyArguments: ParsableArguments {
         let (old, new) = (CommandLineWords.unmarked(from), CommandLineWords.unmarked(to))
         let file = prefix ? "rast-\(verb).jsonl" : "rast-\(verb).value"
         let read = command(prefix ? "export" : "get", source) + " > \(file)"
-        let consent = partial.yes ? ["--yes"] : []
+        let yes = consent.yes ? ["--yes"] : []
         let write =
             prefix
-            ? command("import", Array(file.utf8), ["--select=\(old)", "--prefix=\(new)"] + consent)
+            ? command("import", Array(file.utf8), ["--select=\(old)", "--prefix=\(new)"] + yes)
             : command("put", destination, ["--file", file])
-        let delete = verb == .move ? [command("delete", source, prefix ? ["--prefix"] + consent : [])] : []
+        let delete = verb == .move ? [command("delete", source, prefix ? ["--prefix"] + yes : [])] : []
         let steps = ([read, write] + delete + ["rm \(file)"]).joined(separator: " &&\n  ")
         let leased = verb == .move ? "delete leased keys without copying them" : "skip leased keys"
         return """

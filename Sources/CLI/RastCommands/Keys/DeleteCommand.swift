@@ -2,6 +2,7 @@
 internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastClientCore
+internal import RastImportExport
 internal import RastJSON
 internal import RastProgramSupport
 
@@ -14,7 +15,8 @@ struct DeleteCommand: ParsableCommand {
             error, unless the name is a folder or you specify --if-revision.
 
             With --prefix, prints the number of deleted keys and an undo command. Up to 10,000 keys are \
-            deleted atomically. The prefix must end in a separator, such as a slash.
+            deleted atomically. The prefix must end in a separator, such as a slash. If the values are too \
+            large for the version history, so that the deletion could not be undone, it needs --yes.
 
             EXAMPLES:
               rast delete greeting
@@ -34,7 +36,7 @@ struct DeleteCommand: ParsableCommand {
     var all = false
     @Flag(help: "With --prefix or --all: list the keys without deleting them.")
     var dryRun = false
-    @OptionGroup var partial: PartialPrefixOption
+    @OptionGroup var consent: BulkChangeOption
     @Option(help: .value("revision", "Only if the key has this revision."))
     var ifRevision: UInt64?
     @Option(help: "text: the revision, or the number of keys; json: the node's response.")
@@ -95,12 +97,15 @@ struct DeleteCommand: ParsableCommand {
             throw UsageError(
                 "--prefix expects a key prefix, such as flags/. --all deletes every key.")
         }
-        try partial.check(prefix)
+        try consent.check(prefix)
         if !dryRun { options.nameCluster(before: "deleting") }
         var client = try options.client()
-        if dryRun { return try showKeys(prefix, with: &client) }
+        if dryRun { try showKeys(prefix, with: &client) }
+        let verdict = try UndoVerdict(about: AffectedKeys(prefixes: [prefix]), with: &client)
+        try verdict.require(isAccepted: consent.yes, isDryRun: dryRun, options)
+        if dryRun { return }
         var deleted = DeletedKeys()
-        defer { UndoLine.print(for: deleted.revisions, options, with: &client) }
+        defer { UndoLine.print(for: deleted.revisions, verdict, options, with: &client) }
         do {
             try deleteAll(prefix, counting: &deleted, with: &client)
         } catch {
@@ -116,7 +121,7 @@ struct DeleteCommand: ParsableCommand {
     private struct DeletedKeys {
         var count: UInt64 = 0
         /// Of the steps that have deleted keys.
-        var revisions: [UInt64] = []
+        var revisions: [WrittenRevision] = []
 
         mutating func add(_ response: ClientResponse) {
             guard let step = JSONValue(response.body), let deleted = step["deleted"]?.number, deleted > 0
@@ -124,7 +129,8 @@ struct DeleteCommand: ParsableCommand {
                 return
             }
             count += deleted
-            if let revision = step["revision"]?.number { revisions.append(revision) }
+            guard let revision = step["revision"]?.number else { return }
+            revisions.append(WrittenRevision(revision, keyCount: Int(clamping: deleted)))
         }
     }
 
@@ -148,7 +154,6 @@ struct DeleteCommand: ParsableCommand {
         } while cursor != nil
         let warning = expiring > 0 ? ", \(expiring) with a TTL or lease, which undo cannot restore" : ""
         printError("would delete \(keyCount(count))\(warning). Nothing was changed.")
-        if count > expiring { KeySelection.prefix(prefix).warnOfDelete(with: &client) }
     }
 
     private func deleteAll(

@@ -13,8 +13,9 @@ struct PutCommand: ParsableCommand {
             Creates or overwrites the key. If VALUE is -, the value is read from standard input, which must \
             not be empty. To store an empty value, pass ''.
 
-            An existing key keeps its TTL or lease unless you specify --ttl or --lease. It keeps its content \
-            type unless --content-type or the extension of --file specifies another.
+            To overwrite a key that has a TTL, specify --keep-ttl, --ttl or --lease. Without them, a key \
+            with a lease keeps it. A key keeps its content type unless --content-type or the extension of \
+            --file specifies another.
 
             EXAMPLES:
               rast put greeting hello
@@ -23,6 +24,7 @@ struct PutCommand: ParsableCommand {
               rast put owner/reports "$(hostname)" --if-absent
               rast put session/7 alice --ttl 30m        expire after 30 minutes
               rast put session/7 bob --keep-ttl         only if it has not expired yet
+              rast put session/7 bob --ttl none         make it permanent
               rast put greeting hi --if-revision 7      only if still at revision 7
               rast put temperature -5
               rast put -- -dashed -value                arguments that start with a dash
@@ -48,7 +50,7 @@ struct PutCommand: ParsableCommand {
     var ifRevision: UInt64?
     @Option(help: .time("Expire the key after this time, 1s to ten years, or none to make it permanent."))
     var ttl: String?
-    @Flag(help: "Fail if there is no key whose TTL or lease can be kept.")
+    @Flag(help: "Keep the key's TTL or lease, and fail if the key does not exist.")
     var keepTtl = false
     @Option(help: .value("id", "Delete the key when this lease expires or is revoked."))
     var lease: UInt64?
@@ -85,6 +87,7 @@ struct PutCommand: ParsableCommand {
         } else {
             response = try client.readAndWrite(key, if: userCondition) { known, condition, client in
                 if keepTtl, case .absent = known { throw failed(expired(key)) }
+                try requireExpiryChoice(for: key, known)
                 return try store(request, type ?? keptType(of: known, or: fileType), condition, with: &client)
             }
         }
@@ -119,6 +122,14 @@ struct PutCommand: ParsableCommand {
     /// The condition of --if-absent or --if-revision.
     private var userCondition: WriteCondition? {
         ifAbsent ? .absent : ifRevision.map { .revision($0) }
+    }
+
+    /// Either guess would surprise some users: the value might vanish, or stay forever.
+    private func requireExpiryChoice(for key: [UInt8], _ known: KnownKey) throws {
+        guard keepsExpiry, !keepTtl, let seconds = known["ttl"]?.number else { return }
+        throw failed(
+            "nothing was stored: \(quoted(key)) has a TTL, and expires in \(seconds)s. Add --keep-ttl to "
+                + "keep it, or --ttl none to make the key permanent.")
     }
 
     private func expired(_ key: [UInt8]) -> String {

@@ -14,8 +14,11 @@ struct ImportCommand: ParsableCommand {
         discussion: """
             SOURCE can be a YAML, JSON, .env or .properties file, a directory, a backup, or a key dump from \
             rast, etcd or Consul. It is validated before anything is written. Unchanged keys and keys with a \
-            lease are skipped, and existing keys keep their TTL. Imports of up to 1,000 changes and 4 MiB \
-            are atomic; if a larger import is interrupted, run it again.
+            lease are skipped. Imports of up to 1,000 changes and 4 MiB are atomic; if a larger import is \
+            interrupted, run it again. An import that is too large to undo needs --yes.
+
+            Backups and JSON lines record which keys have a TTL. With any other SOURCE, an existing key \
+            with a TTL needs --keep-ttl or --ttl none.
 
             --from-etcd copies a running etcd cluster without modifying it, preserving revisions and lease \
             ids. You can stop and resume it at any time. To switch over, stop the etcd clients, run the \

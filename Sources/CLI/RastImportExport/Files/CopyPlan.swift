@@ -41,12 +41,12 @@ package struct CopyPlan {
         let present = try store.entries(of: targets[...]).filter { targets.contains($0.key) }
         try Self.requirePermanent(entries + present)
 
-        let whole = isFolder ? Subject.folder(source) : .key(source)
+        let whole = isFolder ? KeySubject.folder(source) : .key(source)
         // The first condition detects changed and added keys, and the others deleted ones.
-        var conditions = [whole.unwritten(since: revision)] + entries.map { Subject.key($0.key).exists }
+        var conditions = [whole.unwritten(since: revision)] + entries.map { KeySubject.key($0.key).exists }
         // Where they fit, single keys are better: other writes in the destination then cause no conflict.
         let fits = conditions.count + targets.count <= EntryStore.operationsMax
-        let guarded = fits ? targets.map(Subject.key) : [.folder(destination)]
+        let guarded = fits ? targets.map(KeySubject.key) : [.folder(destination)]
         conditions += guarded.map { $0.unwritten(since: revision) }
         var operations = copies.map { EntryChange(kind: .add, entry: $0).operation }
         // The command has asked for the consent already.
@@ -91,35 +91,5 @@ package struct CopyPlan {
         guard entry.key.suffix(5).elementsEqual(".lock".utf8), let end = entry.value.firstIndex(of: 0x0A)
         else { return false }
         return JSONValue(Array(entry.value[end...]))?["ID"]?.bytes == Array(entry.value[..<end])
-    }
-
-    /// The keys of a condition or a deletion.
-    private enum Subject {
-        case key([UInt8])
-        case folder([UInt8])
-
-        var exists: [UInt8] { object(exists: Array("true".utf8)) }
-
-        /// Also holds for absent keys, whose revision is 0.
-        func unwritten(since revision: UInt64) -> [UInt8] {
-            object(revision: jsonObject(["le": Array("\(revision)".utf8)]))
-        }
-
-        func object(exists: [UInt8]? = nil, revision: [UInt8]? = nil, partial: [UInt8]? = nil) -> [UInt8] {
-            func exact(_ bytes: [UInt8]) -> [UInt8] { jsonObject(["base64": base64String(bytes)]) }
-            switch self {
-            case .folder(let prefix):
-                return jsonObject([
-                    "prefix": exact(prefix), "exists": exists, "revision": revision, "partial": partial,
-                ])
-            case .key(let key):
-                if isUTF8(key.span) {
-                    return jsonObject(["key": textString(key), "exists": exists, "revision": revision])
-                }
-                return jsonObject([
-                    "start": exact(key), "end": exact(key + [0]), "exists": exists, "revision": revision,
-                ])
-            }
-        }
     }
 }

@@ -3,15 +3,26 @@ public import RastBlockingClient
 internal import RastClientCore
 internal import RastJSON
 
+/// One step of a bulk change.
+public struct WrittenRevision: Sendable {
+    public let revision: UInt64
+    public let keyCount: Int
+
+    public init(_ revision: UInt64, keyCount: Int) { (self.revision, self.keyCount) = (revision, keyCount) }
+}
+
 /// The keys of a cluster. Its methods throw `ClientError` or ``EntryError``.
 public struct EntryStore {
     private var client: ClusterClient
     /// The revisions that ``apply(_:progress:)`` has written.
-    public private(set) var revisions: [UInt64] = []
+    public private(set) var revisions: [WrittenRevision] = []
+    /// The revision at which ``entries(of:)`` has first read keys.
+    private var firstReadRevision: UInt64?
 
     /// The limits of `POST /txn`, with space for the text around the operations.
     static let operationsMax = 1_000
-    static let bytesMax = (4 << 20) - 16
+    static let bytesMax = (4 << 20) - 32
+    private static let conditionalAttemptsMax = 8
 
     public init(_ client: ClusterClient) { self.client = client }
 
@@ -42,9 +53,10 @@ public struct EntryStore {
             let response = try client.send(Self.transaction(keys.map(Self.lookup)))
             if response.problem?.code != "answer_too_large" || keys.count == 1 {
                 try Self.requireSuccess(response)
-                guard let results = JSONValue(response.body)?["results"]?.elements else {
+                guard let body = JSONValue(response.body), let results = body["results"]?.elements else {
                     throw Self.malformed(response)
                 }
+                firstReadRevision = firstReadRevision ?? body["revision"]?.number
                 return try results.compactMap { $0["list"]?.list("entries").first ?? $0["get"] }
                     .filter { $0["key"] != nil }.map { try FileEntry(listed: $0, isFromNode: true) }
             }
@@ -61,6 +73,9 @@ public struct EntryStore {
 
     /// Applies changes in order, with as few transactions as possible.
     ///
+    /// A key that must not lose a new TTL or lease is written only if it is unchanged since it was read, and
+    /// is otherwise read again. The last attempt has no conditions, so that a busy key cannot stop an import.
+    ///
     /// - Parameters:
     ///   - changes: of distinct keys.
     ///   - progress: receives the number of changes and bytes that are written, after each transaction.
@@ -71,17 +86,14 @@ public struct EntryStore {
     ) throws -> UInt64 {
         var (rest, revision, written) = (changes[...], UInt64(0), UInt64(0))
         var countMax = Self.operationsMax
+        let planned = firstReadRevision
+        var (since, attempt) = (planned, 1)
         while let first = rest.first {
-            var (operations, bytes) = ([[UInt8]](), 0)
-            for operation in rest.prefix(countMax).lazy.map(\.operation) {
-                if bytes + operation.count + 1 > Self.bytesMax { break }
-                operations.append(operation)
-                bytes += operation.count + 1
-            }
+            let (conditions, operations) = Self.batch(of: rest.prefix(countMax), unwrittenSince: since)
             let batch = Array(rest.prefix(max(1, operations.count)))
             var request = first.put
             if !operations.isEmpty {
-                request = Self.transaction(operations)
+                request = Self.transaction(operations, if: conditions)
                 request.addIdempotencyKey()
             }
             let response = try client.send(request)
@@ -94,19 +106,57 @@ public struct EntryStore {
             guard let result = JSONValue(response.body), let reached = result["revision"]?.number else {
                 throw Self.malformed(response)
             }
-            (rest, revision) = (rest.dropFirst(batch.count), reached)
+            if result["succeeded"]?.boolean == false {
+                attempt += 1
+                try requireNoNewExpiry(in: batch)
+                since = attempt < Self.conditionalAttemptsMax ? firstReadRevision : nil
+                continue
+            }
+            (rest, revision, since, attempt) = (rest.dropFirst(batch.count), reached, planned, 1)
             // If others have deleted the keys meanwhile, the revision is that of their last write.
             let deletions = result.list("results").map { $0["delete"]?["deleted"]?.number }
-            if deletions.isEmpty || deletions.contains(where: { $0 != 0 }) { revisions.append(reached) }
+            if deletions.isEmpty || deletions.contains(where: { $0 != 0 }) {
+                revisions.append(WrittenRevision(reached, keyCount: batch.count))
+            }
             written += UInt64(batch.reduce(0) { $0 + $1.entry.value.count })
             progress(changes.count - rest.count, written)
         }
         return revision
     }
 
-    private static func transaction(_ operations: [[UInt8]]) -> ClientRequest {
+    /// Encodes as many of the changes as fit into a transaction.
+    private static func batch(
+        of changes: ArraySlice<EntryChange>, unwrittenSince revision: UInt64?
+    ) -> (conditions: [[UInt8]], operations: [[UInt8]]) {
+        var (conditions, operations, bytes) = ([[UInt8]](), [[UInt8]](), 0)
+        for change in changes {
+            let operation = change.operation
+            let condition =
+                change.sparesNewExpiry ? revision.map(KeySubject.key(change.entry.key).unwritten) : nil
+            bytes += operation.count + 1 + (condition.map { $0.count + 1 } ?? 0)
+            if bytes > bytesMax { break }
+            operations.append(operation)
+            if let condition { conditions.append(condition) }
+        }
+        return (conditions, operations)
+    }
+
+    /// Reads the keys again, and sets ``firstReadRevision`` to the revision of that read.
+    private mutating func requireNoNewExpiry(in batch: [EntryChange]) throws {
+        let keys = batch.filter(\.sparesNewExpiry).map(\.entry.key)
+        firstReadRevision = nil
+        let expiring = try entries(of: keys[...]).filter { $0.expires && keys.contains($0.key) }
+        guard expiring.isEmpty else {
+            throw EntryError(
+                "another client has given these keys a TTL or lease during the import: "
+                    + "\(keyNames(expiring.map(\.key))). Run the command again.")
+        }
+    }
+
+    private static func transaction(_ operations: [[UInt8]], if conditions: [[UInt8]] = []) -> ClientRequest {
         var request = ClientRequest(.post, path: "/txn")
-        request.attach(json: jsonObject(["then": jsonArray(operations)]))
+        let guards = conditions.isEmpty ? nil : jsonArray(conditions)
+        request.attach(json: jsonObject(["if": guards, "then": jsonArray(operations)]))
         (request.isRepeatable, request.sendsTimeout) = (true, true)
         return request
     }

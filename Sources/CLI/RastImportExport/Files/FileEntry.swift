@@ -20,6 +20,8 @@ public struct FileEntry: Equatable, Sendable {
     /// The remaining seconds.
     public var ttl: UInt64?
     public var lease: String?
+    /// Whether the source can record a TTL, so that an entry without one is permanent.
+    public var statesExpiry = false
     /// The line in the source, from 1; 0 if the source has no lines.
     public var line: Int
 

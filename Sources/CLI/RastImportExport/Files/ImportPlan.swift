@@ -11,8 +11,9 @@ public struct EntryChange: Sendable {
     public let entry: FileEntry
     /// The value in the cluster. For a deletion, the plan has read it only on request.
     public var oldValue: [UInt8]?
-    /// Whether the key has a TTL about which the source says nothing.
     var keepsTTL = false
+    /// Whether the write must not remove a TTL or lease that the key gets after the plan was made.
+    var sparesNewExpiry = false
 
     /// The operation for a transaction. The value is text or base64, whichever is shorter.
     var operation: [UInt8] {
@@ -44,6 +45,13 @@ public struct EntryChange: Sendable {
 
 /// The writes that make a cluster's keys equal to those of a source.
 public struct ImportPlan {
+    /// What happens to the TTL of an existing key, if the source has none for it.
+    public enum TTLChoice: Sendable {
+        case keep, remove
+        /// It is removed if the source records that the key is permanent. Otherwise the import is refused.
+        case unspecified
+    }
+
     /// Deletions come last, so that an interrupted import has lost no renamed key.
     public private(set) var changes: [EntryChange] = []
     public private(set) var unchangedCount = 0
@@ -52,6 +60,9 @@ public struct ImportPlan {
     public private(set) var expiringKeys: [[UInt8]] = []
     /// Unchanged keys that lack the type which the source has for them.
     public private(set) var untypedKeys: [[UInt8]] = []
+    private let ttlChoice: TTLChoice
+    /// The keys with a TTL about which neither the user nor the source says anything.
+    private var undecidedKeys: [[UInt8]] = []
 
     /// The highest --max-value-size.
     package static let valueBytesMax = 64 << 20
@@ -88,12 +99,15 @@ public struct ImportPlan {
     ///   - spared: keys that are not deleted. With a slash at its end, one stands for a folder.
     ///   - readsPruned: whether to read the values of the keys to delete.
     ///   - retypes: whether to write an unchanged setting to record its type for the first time.
+    ///   - ttlChoice: the user's choice.
     ///   - store: the cluster.
     /// - Throws: if the cluster cannot be read, or the import is refused.
     public init(
         _ entries: [FileEntry], pruning prefix: [UInt8]?, sparing spared: [[UInt8]] = [],
-        readsPruned: Bool = false, retypes: Bool = false, in store: inout EntryStore
+        readsPruned: Bool = false, retypes: Bool = false, ttlChoice: TTLChoice = .unspecified,
+        in store: inout EntryStore
     ) throws {
+        self.ttlChoice = ttlChoice
         expiringKeys = entries.filter { $0.lease != nil }.map(\.key)
         var wanted = entries.filter { $0.lease == nil }
         // A new long key ends the import, so the other keys need not be read.
@@ -106,6 +120,11 @@ public struct ImportPlan {
         let found = try store.entries(of: wanted.map(\.key)[...])
         let present = Dictionary(found.map { ($0.key, $0) }) { first, _ in first }
         for entry in wanted { try compare(entry, with: present[entry.key], retypes: retypes) }
+        guard undecidedKeys.isEmpty else {
+            throw EntryError(
+                "the source does not say whether these keys keep their TTL: \(keyNames(undecidedKeys)). Add "
+                    + "--keep-ttl to keep it, or --ttl none to make them permanent.")
+        }
         if let long = changes.first(where: { $0.entry.key.count > Self.keyBytesMax })?.entry {
             throw EntryError(
                 "the key \(quoted(long.key)) has \(long.key.count) bytes, not 1 to \(Self.keyBytesMax). "
@@ -129,7 +148,13 @@ public struct ImportPlan {
 
     private mutating func compare(_ entry: FileEntry, with old: FileEntry?, retypes: Bool) throws(EntryError)
     {
-        guard let old else { return changes.append(EntryChange(kind: .add, entry: entry)) }
+        let isPermanent = ttlChoice == .remove || ttlChoice == .unspecified && entry.statesExpiry
+        let sparesExpiry = entry.ttl == nil && !isPermanent
+        guard let old else {
+            return changes.append(EntryChange(kind: .add, entry: entry, sparesNewExpiry: sparesExpiry))
+        }
+        let keepsTTL = sparesExpiry && old.ttl != nil
+        if keepsTTL, ttlChoice != .keep { return undecidedKeys.append(old.key) }
         var new = entry
         // An export drops the layout of a JSON value, so its import must not count that as a change.
         if new.typeOrigin == .setting, new.value != old.value,
@@ -145,7 +170,7 @@ public struct ImportPlan {
             new.contentType = nil
         }
         new.contentType = new.contentType ?? old.contentType
-        let hasSameValue = new.value == old.value && (new.ttl == nil || old.ttl != nil)
+        let hasSameValue = new.value == old.value && (keepsTTL || (new.ttl == nil) == (old.ttl == nil))
         if hasSameValue, new.contentType == old.contentType {
             unchangedCount += 1
         } else if hasSameValue, new.typeOrigin == .setting, !retypes, !SettingType.isRecorded(in: old) {
@@ -156,8 +181,10 @@ public struct ImportPlan {
                 "\(quoted(old.key)) belongs to lease \(lease), so only its holder should change it. "
                     + "Delete that key, or remove it from the source.")
         } else {
-            let keepsTTL = new.ttl == nil && old.ttl != nil
-            changes.append(EntryChange(kind: .change, entry: new, oldValue: old.value, keepsTTL: keepsTTL))
+            changes.append(
+                EntryChange(
+                    kind: .change, entry: new, oldValue: old.value, keepsTTL: keepsTTL,
+                    sparesNewExpiry: sparesExpiry && !keepsTTL))
         }
     }
 }

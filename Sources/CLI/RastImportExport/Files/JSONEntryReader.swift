@@ -216,6 +216,7 @@ extension FileEntry {
         }
         ttl = try object.member("ttl", "a number of seconds", \.number)
         lease = try object.member("lease", "a string", \.string)
+        statesExpiry = true
     }
 
     /// Reads `{"Key":…,"Value":…}`, as in the tags of AWS and the pairs of .NET; nil for any other object.

@@ -14,6 +14,9 @@ package struct ValueDifference {
         (self.key, self.old, self.new) = (key, old, new)
     }
 
+    /// A key of which only the expiry differs.
+    package init(of key: [UInt8], keeping value: [UInt8]?) { (self.key, old, new) = (key, value, value) }
+
     /// Whether the key or one of its values has the label of a secret, and a value could be one.
     package var looksSecret: Bool {
         [old, new].contains { $0.map(Self.isSwitch) == false }

@@ -103,11 +103,11 @@ extension Request {
         case .changeMembers:
             if route != .members { try readMember(head, in: bytes) }
             fallthrough
-        case .transaction, .deleteRange, .revert, .importKeys, .quotas, .changeQuota:
+        case .transaction, .deleteRange, .revert, .undoCheck, .importKeys, .quotas, .changeQuota:
             try readManyFields(head)
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
-            let isTransaction = action == .transaction
-            bodyBytesMax = isTransaction ? Request.transactionBytesMax : Request.objectBytesMax
+            let hasManyKeys = action == .transaction || action == .undoCheck
+            bodyBytesMax = hasManyKeys ? Request.transactionBytesMax : Request.objectBytesMax
             if action == .importKeys { bodyBytesMax = Request.base64BodyBytesMax(limits) }
         case .tokens, .changeTokens:
             if route == .namedToken {

@@ -13,6 +13,8 @@ public enum RequestAction: Sendable, Equatable {
     case deleteRange
     /// `/revert` and `/undo`: makes keys what they were.
     case revert
+    /// `/undo/check`: whether a change of some keys could be undone.
+    case undoCheck
     /// `/import`: stores keys with the revisions of another store.
     case importKeys
     /// `/terraform/{key}`, except for reads: changes a state or its lock.
@@ -72,6 +74,7 @@ extension RequestAction {
             case .list: method == .delete ? .deleteRange : .list
             case .transaction: .transaction
             case .revert, .undo: .revert
+            case .undoCheck: .undoCheck
             case .importKeys: .importKeys
             case .terraform: method == .get || method == .head ? .read : .terraform
             case .usage: .usage
@@ -105,7 +108,7 @@ extension RequestAction {
         case .changeTokens, .importKeys, .terraform, .lock, .etcd, .peer: false
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert: false
         case .read, .list, .usage, .tokens, .clientUsage, .leases, .lease, .keepAlive, .backup, .watch,
-            .transfer, .quotas, .changeQuota, .lockState,
+            .transfer, .quotas, .changeQuota, .lockState, .undoCheck,
             .members, .live, .ready, .status, .metrics, .openapi, .dashboard, .snapshot, .token, .options:
             true
         }
@@ -115,7 +118,7 @@ extension RequestAction {
         switch self {
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert:
             [.forLeader, .held, .timed, .keyed]
-        case .read, .list, .usage, .tokens, .quotas, .backup: [.read, .held, .timed]
+        case .read, .list, .usage, .tokens, .quotas, .backup, .undoCheck: [.read, .held, .timed]
         case .clientUsage: [.read, .servedBeyondLimit]
         case .leases, .lease, .keepAlive, .lockState: [.read, .forLeader, .held, .timed]
         case .watch: .read

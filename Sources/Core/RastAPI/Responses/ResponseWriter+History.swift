@@ -85,7 +85,7 @@ extension ResponseWriter {
             var reply = plan.reply
             reply.revision = store.revision
             if plan.count > Transaction.rangeChangesMax { return refuse(tooMany: plan.count) }
-            return HTTPParts { append(reply, plan: plan, to: &$0) }
+            return parts(reply, of: plan, in: planned)
         } catch {
             let refusal =
                 error == .compacted && !request.isAfterDelete
@@ -94,8 +94,18 @@ extension ResponseWriter {
         }
     }
 
+    /// `200` for the dry run of a revert or an undo.
+    func parts(_ reply: RevertReply, of plan: RevertPlan, in store: Store) -> HTTPParts {
+        var members: [UInt8] = []
+        members.append("restoredKeys", keys: plan.restored.prefix(Self.plannedKeysMax).map(\.key))
+        members.append("deletedKeys", keys: plan.deleted.prefix(Self.plannedKeysMax).map(\.key))
+        members.append(literal: ",\"displaced\":")
+        members += JSONWriter.object { Displacement(of: plan, in: store).write(to: &$0) }
+        return HTTPParts { append(reply, planMembers: members, to: &$0) }
+    }
+
     /// `200`: the keys are what they were.
-    func append(_ reply: RevertReply, plan: RevertPlan? = nil, to out: inout [UInt8]) -> Int {
+    func append(_ reply: RevertReply, planMembers: [UInt8] = [], to out: inout [UInt8]) -> Int {
         var body: [UInt8] = []
         body.append("{\"revision\":", reply.revision.rawValue)
         body.append(",\"restored\":", UInt64(reply.restoredCount))
@@ -107,10 +117,7 @@ extension ResponseWriter {
             body.append(separated: reply.undone) { $1 += JSONWriter.object($0.write) }
             body.append(literal: "]")
         }
-        if let plan {
-            body.append("restoredKeys", keys: plan.restored.prefix(Self.plannedKeysMax).map(\.key))
-            body.append("deletedKeys", keys: plan.deleted.prefix(Self.plannedKeysMax).map(\.key))
-        }
+        body += planMembers
         body.append(literal: "}\n")
         return append(object: body, revision: reply.revision, to: &out)
     }

@@ -1,4 +1,4 @@
-// Writes the responses to POST /undo (http-api.md §2).
+// Writes the responses to POST /undo and POST /undo/check (http-api.md §2).
 internal import RastJSON
 public import RastKeyValue
 
@@ -7,10 +7,27 @@ extension ResponseWriter {
     public func parts(dryRunOf undo: Undo, in store: Store) -> HTTPParts {
         do throws(UndoRefusal) {
             let plan = try RevertPlan(undo, in: store)
-            return HTTPParts { append(plan.reply, plan: plan, to: &$0) }
+            return parts(plan.reply, of: plan, in: store)
         } catch {
             return HTTPParts { append(error, storeRevision: store.revision, to: &$0) }
         }
+    }
+
+    /// The response to `/undo/check`. A token learns the numbers only if it may read all the keys.
+    public func parts(undoCheckOf body: [UInt8], in store: Store, for token: AccessToken?) -> HTTPParts {
+        let ranges: [KeyRange]
+        do throws(Refusal) {
+            ranges = try UndoCheckRequest(reading: body.span).ranges
+        } catch {
+            return HTTPParts { append(error, storeRevision: store.revision, to: &$0) }
+        }
+        let displaced = Displacement(of: ranges, in: store, by: token)
+        let isReadable = ranges.allSatisfy { token?.readable.contains($0) != false }
+        let object = JSONWriter.line { json in
+            json.field("revision", store.revision.rawValue)
+            json.object("displaced") { displaced.write(to: &$0, hasNumbers: isReadable) }
+        }
+        return HTTPParts { append(object: object, revision: store.revision, to: &$0) }
     }
 
     func append(_ refusal: UndoRefusal, storeRevision: Revision, to out: inout [UInt8]) -> Int {
@@ -64,6 +81,16 @@ extension Refusal {
                 "An undo changes at most \(Transaction.rangeChangesMax) keys, and these revisions changed "
                     + "more. Undo fewer revisions at a time. Nothing was changed.")
         }
+    }
+}
+
+extension Displacement {
+    func write(to json: inout JSONWriter, hasNumbers: Bool = true) {
+        json.field("fits", fits)
+        json.field("budget", budget)
+        guard hasNumbers else { return }
+        json.field("bytes", bytes)
+        json.field("skipped", skippedCount)
     }
 }
 

@@ -40,6 +40,7 @@ extension RestAPI {
             case .transaction: evaluate(in: store, call)
             case .watch: RestWatch.resume(in: store, call)
             case .usage: respondUsage(of: store, call)
+            case .undoCheck: respondUndoCheck(in: store, call)
             case .quotas: respondQuotas(of: store, call)
             case .clientUsage: respondClientUsage(store, call)
             default: read(from: store, staleness, call)

@@ -85,7 +85,7 @@ enum RestAPI {
 
     private static func execute(_ action: RequestAction, _ call: borrowing CallContext) throws(Refusal) {
         switch action {
-        case .read, .list, .usage, .clientUsage, .backup, .tokens, .quotas:
+        case .read, .list, .usage, .clientUsage, .backup, .tokens, .quotas, .undoCheck:
             guard let wait = call.request.wait, wait.milliseconds > 0 else { return read(call) }
             LongPoll(wait).begin(call)
         case .watch: RestWatch.begin(call)

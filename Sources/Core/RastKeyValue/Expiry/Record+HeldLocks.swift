@@ -2,10 +2,14 @@
 internal import RastJSON
 
 extension Record {
+    /// Whether its key is that of a lock or an election.
+    var hasLockName: Bool {
+        withKey { matches("lock/", in: $0, at: 0) || matches("election/", in: $0, at: 0) }
+    }
+
     /// Whether it is a held lock that would no longer end with its holder's lease if it got this expiry.
     func isLockLosingLease(to next: KeyExpiry) -> Bool {
-        lease != 0 && next != expiry
-            && withKey { matches("lock/", in: $0, at: 0) || matches("election/", in: $0, at: 0) }
+        lease != 0 && next != expiry && hasLockName
     }
 
     /// Whether a put is that of `rast lock --hold`, which lets a lock outlive its holder on purpose. It names

@@ -9,8 +9,7 @@ extension Store {
         return sizes.last > sizes.floor && tree.count + versions.runs.count > keysMax
     }
 
-    /// Removes the ``VersionLists``. Every query of the past, every undo and every revert keeps its result.
-    /// Later merges drop the same versions and join the same gaps as they would have before.
+    /// Removes the ``VersionLists``. No known state becomes unknown, and no unknown one becomes known.
     mutating func convertGapsAndSizes() {
         guard let lists = exchange(&versions.lists, with: nil) else { return }
         versions.runs.displacedCount += lists.displacedCount
@@ -21,6 +20,30 @@ extension Store {
         versions.undoFloor = lists.sizes.floor
         let sizes = lists.sizes.all.map { ($0.revision, min($0.keyCount, Transaction.rangeChangesMax)) }
         if !sizes.isEmpty { setSizes(Dictionary(uniqueKeysWithValues: sizes)) }
+        addNewTTLsToSizes()
+    }
+
+    /// An undo now counts the keys to which a revision has given a TTL, so the size must include them too.
+    /// Otherwise such a key would stand in for another one that has lost its version. An undo uses the
+    /// largest size that it finds, so only the versions of these keys need the new size.
+    private mutating func addNewTTLsToSizes() {
+        func isCounted(_ version: KeptVersion) -> Bool {
+            version.end == .expiring && version.revisionSize > 0
+        }
+        var counts: [Revision: Int] = [:]
+        for index in 0..<versions.runs.count {
+            let version = versions.runs[index].version
+            if isCounted(version) { counts[version.moment.revision, default: 0] += 1 }
+        }
+        func sized(_ version: KeptVersion) -> KeptVersion? {
+            guard isCounted(version), let count = counts[version.moment.revision] else { return nil }
+            return KeptVersion(
+                version.record, version.end, at: version.moment,
+                revisionSize: min(version.revisionSize + count, Transaction.rangeChangesMax),
+                hasRepeats: version.hasRepeats)
+        }
+        var chunk = 0
+        while !counts.isEmpty, versions.runs.replace(inChunk: chunk, sized) { chunk += 1 }
     }
 
     /// Stores the size of each of these revisions in its records and versions.

@@ -6,9 +6,10 @@
 /// versions hides the changes to all other keys. A diff therefore reports what is known, and lists what it
 /// omits.
 public struct Differences: Sendable {
-    /// The keys whose value or content type differs, in byte order. A record is nil where its key is absent.
+    /// The keys whose value or content type differs, or that have been given a TTL, in byte order. A record
+    /// is nil where its key is absent.
     public private(set) var changed: [(old: Record?, new: Record?)] = []
-    /// The written keys that a revert would skip too: locks, and keys with a TTL or lease.
+    /// The other written keys that are locks, or may have had a TTL or lease in one of the states.
     public private(set) var skipped: [Record] = []
     /// The written keys for which one of the states is not known.
     public private(set) var unknown: [Record] = []
@@ -94,14 +95,17 @@ extension Store {
         func result(_ outcome: ComparedKey.Outcome) -> ComparedKey {
             ComparedKey(name: name, outcome: outcome)
         }
-        let (old, new) = (effectiveState(old, beside: new.record), effectiveState(new, beside: old.record))
-        if isLock(old.record) || isLock(new.record) { return result(.skipped) }
         switch (old, new) {
+        case (.record(let old), .record(let new)):
+            let (earlier, later) = old.revision < new.revision ? (old, new) : (new, old)
+            if skips(later, withPast: .record(earlier)) { return result(.skipped) }
+            return differs(later, from: earlier) ? result(.changed(old: old, new: new)) : nil
         case (.expiring, _), (_, .expiring): return result(.skipped)
-        case (.unknown, _), (_, .unknown): return result(.unknown)
+        case (.unknown, _), (_, .unknown):
+            return result(isHeld(old.record ?? new.record) ? .skipped : .unknown)
         case (.absent, .absent): return nil
-        case (.record(let old), .record(let new)) where old.hasContent(of: new): return nil
-        default: return result(.changed(old: old.record, new: new.record))
+        case (.absent, .record(let record)), (.record(let record), .absent):
+            return result(isLock(record) ? .skipped : .changed(old: old.record, new: new.record))
         }
     }
 
@@ -185,10 +189,15 @@ extension Store {
         guard let start = versionsStart(in: view), isEarlier(start) else { throw .compacted }
 
         var keys: [ComparedKey] = []
+        var expiring = Self.lastExpiringWrites(in: view) { !isEarlier($0) }
         func add(_ name: Record, _ list: VersionList, current: Record?) {
+            let lastExpiring = name.withKey { expiring.remove($0) }
             func state(at point: PastPoint) -> PastState {
                 if let current, point.includes(current.moment) { return .record(current) }
                 let state = list.state(at: point, current: current, floor: start)
+                if state.isAbsent, let lastExpiring, !point.includes(lastExpiring.moment) {
+                    return .expiring(since: lastExpiring.revision)
+                }
                 guard case .unknown = state, isLock(current, withUnknownPast: list.entries) else {
                     return state
                 }
@@ -209,6 +218,7 @@ extension Store {
             }
             return true
         }
+        keys += expiring.all(in: .all).map { ComparedKey(name: $0, outcome: .skipped) }
         keys.sort { $0.name.precedes($1.name) }
         let displaced = view.gaps(.displaced).filter { !isEarlier($0.moment) }
         Self.doubtAbsences(of: &keys, in: displaced, from: old, to: new)
@@ -217,6 +227,19 @@ extension Store {
         page.lastKey = page.lastKey ?? lastKey
         page.gaps = Self.bounds(of: displaced.map { $0.keys.clipped(to: range) })
         return page
+    }
+
+    /// For each key, a mark with the last moment at which one of its records with a TTL or lease has ended.
+    ///
+    /// Such records leave no versions, so the key may have existed in any earlier state in which it seems
+    /// absent. Joined gaps are left out, because they would also hide permanent keys with similar names.
+    private static func lastExpiringWrites(in view: VersionView, at isWanted: (WriteMoment) -> Bool) -> Tree {
+        var marks = Tree()
+        for gap in view.gaps(.vanished) where isWanted(gap.moment) && gap.first.hasKey(of: gap.last) {
+            let known = gap.first.withKey { marks.record($0) }?.revision ?? .empty
+            if known < gap.moment.revision { marks.put(gap.first.marked(.expiring, at: gap.moment)) }
+        }
+        return marks
     }
 
     /// A key that seems absent in a state may have existed, if a later gap covers it.

@@ -73,11 +73,14 @@ extension Store {
         var revert: VersionLoss?
         // The first version of a key has no predecessor to lose.
         forEachChangedKey(in: view, kind: .updated, from: first, effort: &effort) { current, list in
-            if let loss = VersionLoss(lastOf: list, current: current) {
-                if loss.isPreferred(to: read) { read = loss }
-                if loss.isPreferred(to: revert), !isLock(current, withUnknownPast: list.entries) {
-                    revert = loss
-                }
+            if let loss = VersionLoss(lastOf: list, current: current), loss.isPreferred(to: read) {
+                read = loss
+            }
+            // A revert skips the earlier states of a key with a TTL, so only its list can have lost one.
+            if let loss = VersionLoss(lastOf: list, current: isLock(current) ? nil : current),
+                loss.isPreferred(to: revert), !isLock(current, withUnknownPast: list.entries)
+            {
+                revert = loss
             }
             return max(first, revert?.next.revision ?? first)
         }

@@ -4,7 +4,7 @@ internal import RastJSON
 extension Store {
     /// The memory of a quota's keys, as ``memoryBytes`` counts it. O(log n).
     public func use(of quota: Quota) -> QuotaUse {
-        QuotaUse(quota: quota, usedBytes: tree.countedBytes(prefix: quota.prefix))
+        QuotaUse(quota: quota, usedBytes: tree.countedBytes(in: KeyRange(prefix: quota.prefix)))
     }
 
     /// The use of all quotas that cover a key which the token may read or write.

@@ -56,10 +56,11 @@ extension Tree {
         return unsafe Bounds.of(range) { unsafe root.count(within: $0, visits: &visits) }
     }
 
-    /// The sum of ``Record/countedBytes`` of the keys with a prefix. O(log n).
-    func countedBytes(prefix: [UInt8]) -> Int {
+    /// The sum of ``Record/countedBytes`` of the keys in a range. O(log n).
+    func countedBytes(in range: KeyRange) -> Int {
         guard let root else { return 0 }
-        return unsafe Bounds.of(KeyRange(prefix: prefix)) { unsafe root.sumBytes(within: $0) }
+        if let end = range.end, !range.start.lexicographicallyPrecedes(end) { return 0 }
+        return unsafe Bounds.of(range) { unsafe root.sumBytes(within: $0) }
     }
 }
 

@@ -8,6 +8,12 @@ struct KeyChange {
     let after: PastState
 
     var isBetweenKeptStates: Bool { before.isKept && after.isKept }
+    /// Whether it has given a permanent key a TTL or lease. The mark shows that even if the value is lost.
+    var endsPermanence: Bool {
+        guard case .expiring = after else { return false }
+        if case .record = before { return true }
+        return name.mark == .expiring
+    }
     /// Only the events know a change in which the key has a TTL or lease whenever it exists.
     var leavesNoVersion: Bool { before.isUnversioned && after.isUnversioned }
     /// Whether an undo ignores it, so that its result does not depend on whether the events still have it.

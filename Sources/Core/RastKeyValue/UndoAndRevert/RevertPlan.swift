@@ -28,20 +28,19 @@ public struct RevertPlan: Sendable {
         self.init(at: store.revision)
         for key in try store.changes(in: range, since: point, writesMax: writesMax) {
             let current = key.name.withKey { store.record($0) }
-            switch key.past {
-            case _ where store.isLock(current), .expiring: skip(key.name)
-            case .unknown:
-                guard store.isLock(current, withUnknownPast: key.entries) else { throw .compacted }
+            if store.skips(current, withPast: key.past, versions: key.entries) {
                 skip(key.name)
-            case .record(let past) where store.isLock(past): skip(key.name)
-            case .record, .absent: give(current, key.past)
+            } else if case .unknown = key.past {
+                throw .compacted
+            } else {
+                give(current, key.past, in: store)
             }
         }
     }
 
     /// Adds the write that gives a key its past state, if that is known and differs.
-    mutating func give(_ current: Record?, _ past: PastState) {
-        if case .record(let past) = past, current?.hasContent(of: past) != true { restored.append(past) }
+    mutating func give(_ current: Record?, _ past: PastState, in store: Store) {
+        if case .record(let past) = past, store.differs(current, from: past) { restored.append(past) }
         if past.isAbsent, let current { deleted.append(current) }
         (reply.restoredCount, reply.deletedCount) = (restored.count, deleted.count)
     }

@@ -1,12 +1,37 @@
 // Reverts keys to a past state, and decides which keys a revert leaves alone (rule 40).
 
 extension Store {
-    /// Whether a revert leaves a key alone that is or was this record.
+    /// Whether a revert neither restores nor deletes this record.
     func isLock(_ record: Record?) -> Bool {
         record.map { $0.expiry != .none || $0.isTerraformLock && rules.skipsTerraformLocks } ?? false
     }
 
-    /// The state that a revert or a diff assumes for a key that has the record `other` in the other state.
+    /// Whether a revert does not even replace this record by a permanent value from the past.
+    ///
+    /// A lease or a lock belongs to a running application. A TTL may only mark a value as temporary.
+    func isHeld(_ record: Record?) -> Bool {
+        guard rules.takesBackTTLs, let record else { return isLock(record) }
+        // `rast lock --hold` leaves a lock with a TTL.
+        return record.lease != 0 || record.isTerraformLock || record.expiry != .none && record.hasLockName
+    }
+
+    /// Whether a revert leaves a key alone, because of its present record or the state to restore.
+    func skips(_ current: Record?, withPast past: PastState, versions: [Record] = []) -> Bool {
+        switch past {
+        case .record(let record): isLock(record) || isHeld(current)
+        case .absent: isLock(current)
+        case .expiring: true
+        case .unknown: isLock(current, withUnknownPast: versions)
+        }
+    }
+
+    /// Whether a key must be written to get a permanent value back.
+    func differs(_ current: Record?, from past: Record) -> Bool {
+        guard let current, current.hasContent(of: past) else { return true }
+        return rules.takesBackTTLs && current.expiry != .none
+    }
+
+    /// The state that a revert assumes for a key that has the record `other` now.
     ///
     /// A permanent key counts as new even if an expiring key had the same name before its creation. Otherwise
     /// the store would have to remember the name of every key that has ever expired, and the expiries in
@@ -25,14 +50,14 @@ extension Store {
     /// Whether a revert writes or deletes this key.
     func revertWrites(_ key: ChangedKey) -> Bool {
         let current = key.name.withKey { record($0) }
-        guard !isLock(current) else { return false }
+        guard !skips(current, withPast: key.past) else { return false }
         guard case .record(let past) = key.past else { return key.past.isAbsent && current != nil }
-        return !isLock(past) && current?.hasContent(of: past) != true
+        return differs(current, from: past)
     }
 
-    /// ``isLock(_:)`` where the key's past state is lost. A lock changes twice as often as its state.
+    /// Whether a revert skips a key whose past state is lost. A lock changes twice as often as its state.
     func isLock(_ current: Record?, withUnknownPast versions: [Record]) -> Bool {
-        current == nil ? versions.contains { isLock($0) } : isLock(current)
+        current == nil ? versions.contains { isLock($0) } : isHeld(current)
     }
 
     /// The store after `rast delete --prefix`, which takes several steps for many keys. It tells beforehand

@@ -10,7 +10,7 @@ extension RevertPlan {
     ///
     /// A change leaves no version if it repeats a value, or if the key is absent or has a TTL or lease, both
     /// before and after it. The undo ignores such changes in the events too, so that its result does not
-    /// depend on their age.
+    /// depend on their age. A change that gives a permanent key a TTL does leave a version, and is undone.
     public init(_ undo: Undo, in store: Store) throws(UndoRefusal) {
         guard undo.revisions.last ?? .empty <= store.revision else { throw .futureRevision }
         self.init(at: store.revision)
@@ -43,15 +43,17 @@ extension RevertPlan {
         nameRevisions(of: found, in: store)
     }
 
-    /// Gives each key the state before its first change, unless it is a lock or `isSkipped`. Returns the keys
-    /// that it has not skipped.
+    /// Gives each key the state before its first change. It skips locks and the keys for which `isSkipped`,
+    /// unless it only has to take back a TTL. Returns the keys that it has not skipped.
     mutating func restore(_ keys: [UndoneKey], in store: Store, isSkipped: ([UInt8]) -> Bool) -> [UndoneKey] {
         var written: [UndoneKey] = []
         for item in keys {
-            if store.isLock(item.first.before) || store.isLock(item.last.after) || isSkipped(item.key) {
+            let current = store.record(item.key.span)
+            let endsAsLock = store.isLock(item.last.after) || isSkipped(item.key)
+            if store.isLock(item.first.before) || endsAsLock && !store.takesBackTTL(of: item, from: current) {
                 skip(item.first.name)
             } else {
-                give(store.record(item.key.span), item.first.before)
+                give(current, item.first.before, in: store)
                 written.append(item)
             }
         }
@@ -83,6 +85,14 @@ extension Store {
         record(key.span).map { $0.expiry != .none && undone.contains($0.revision) } ?? false
     }
 
+    /// Whether a key was permanent before the undone changes, and no lease or lock holds it now.
+    fileprivate func takesBackTTL(of key: UndoneKey, from current: Record?) -> Bool {
+        guard rules.takesBackTTLs, !isHeld(current) else { return false }
+        if case .record(let last) = key.last.after, isLock(last) { return false }
+        if case .record = key.first.before { return true }
+        return key.first.endsPermanence
+    }
+
     fileprivate func isLock(_ state: PastState) -> Bool {
         switch state {
         case .record(let record): isLock(record)
@@ -95,6 +105,6 @@ extension Store {
     func areAll(_ changes: [KeyChange], of revision: Revision, size: Int) -> Bool {
         if revision > oldestReadable { return true }
         return changes.allSatisfy { $0.hasKnownPast || isLock($0.after) }
-            && changes.count(where: \.isBetweenKeptStates) >= size
+            && changes.count { $0.isBetweenKeptStates || rules.takesBackTTLs && $0.endsPermanence } >= size
     }
 }

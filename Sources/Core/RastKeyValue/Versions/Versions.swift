@@ -132,7 +132,11 @@ extension Versions {
             lists?.noteSize(of: changeSet)
             return 0
         }
-        return changeSet.changes.count { $0.isBetweenKeptStates && !$0.isRepeat }
+        return changeSet.changes.count {
+            // An undo also restores a permanent value whose key gets a TTL.
+            let isRestored = rules.takesBackTTLs && $0.previous?.expiry == KeyExpiry.none
+            return ($0.isBetweenKeptStates || isRestored) && !$0.isRepeat
+        }
     }
 
     /// Follows each entry. Returns its effort.

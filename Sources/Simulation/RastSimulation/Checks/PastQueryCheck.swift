@@ -24,6 +24,11 @@ struct PastQueryCheck {
 
     private var range: KeyRange { KeyRange(prefix: Array(prefix.utf8)) }
 
+    private var hasJoinedGaps: Bool {
+        (store.versions.runs.archive.gapRecords + (store.versions.lists?.gapRecords ?? []))
+            .contains { $0.valueCount > 0 }
+    }
+
     private mutating func drawChange() -> VersionModel.Change? {
         model.changes(of: keys[random.index(keys.count)]).dropLast(random.index(15)).last
     }
@@ -41,12 +46,17 @@ struct PastQueryCheck {
         let present = PastPoint.revision(store.revision)
         let (old, new) = (drawPoint(), random.happens(600_000) ? present : drawPoint())
         let name = "diff: at revision \(store.revision), that of \(prefix) from \(old) to \(new)"
-        let isRevertible = new == present && (try? RevertPlan(range, to: old, in: store)) != nil
+        let plan = new == present ? try? RevertPlan(range, to: old, in: store) : nil
+        let isRevertible = plan != nil
         guard let pages = try? pages(from: old, to: new, limit: 1 + random.index(keys.count)) else {
             return isRevertible ? "\(name) is refused, although a revert is possible" : nil
         }
         if isRevertible, pages.contains(where: { !$0.unknown.isEmpty || !$0.gaps.isEmpty }) {
             return "\(name) is incomplete, although a revert is possible"
+        }
+        let shown = pages.flatMap(\.changed).compactMap { $0.old?.key }
+        if plan?.restored.allSatisfy({ shown.contains($0.key) }) == false {
+            return "\(name) lacks a value that a revert restores"
         }
         if [old, new].contains(where: { model.times.isAmbiguous($0, latest: store.revision) }) {
             return "\(name) uses a time that a clock has passed twice"
@@ -74,28 +84,22 @@ struct PastQueryCheck {
         let count = changed.count + skippedCount + pages.flatMap(\.unknown).count { $0.key == bytes }
         if count > 1 { return "names \(key) twice" }
         if skippedCount > 0, key != VersionModel.expiringKey { return "skips \(key)" }
+        // Beyond the events, a key with a TTL that has ended leaves only a gap, and a joined gap has no name.
+        var mayLackName: Bool { min(from, to) <= store.oldestReadable && hasJoinedGaps }
         if let change = changed.first {
-            // An expiring key is not compared with a permanent one that reuses its name.
-            func isShown(_ record: Record?, as shown: Record?, beside other: Record?) -> Bool {
-                let isNamesake = record?.isExpiringNamesake(of: other) == true
-                // Beyond the events, a later expiring key may also have ended without leaving its name.
-                let isEarlier = record?.revision ?? .empty < other?.revision ?? .empty
-                let isExcused = isNamesake && (isEarlier || min(from, to) <= store.oldestReadable)
-                return shown?.value == (isExcused ? nil : record?.value)
+            func isShown(_ record: Record?, as shown: Record?) -> Bool {
+                shown?.value == record?.value || shown == nil && record?.hasExpiry == true && mayLackName
             }
-            let isTrue =
-                isShown(old, as: change.old, beside: new) && isShown(new, as: change.new, beside: old)
-            return isTrue && change.old?.value != change.new?.value
+            let isDifferent =
+                change.old?.value != change.new?.value || change.old?.hasExpiry != change.new?.hasExpiry
+            return isShown(old, as: change.old) && isShown(new, as: change.new) && isDifferent
                 ? nil : "has a false difference for \(key)"
         }
-        guard count == 0, old?.value != new?.value else { return nil }
+        guard count == 0, old?.value != new?.value || old?.hasExpiry != new?.hasExpiry else { return nil }
         let isInGap = pages.flatMap(\.gaps).contains {
             !bytes.lexicographicallyPrecedes($0.first) && !$0.last.lexicographicallyPrecedes(bytes)
         }
-        // Beyond the events, a key with a TTL that has ended leaves no name. A time at their start counts as
-        // beyond them, because no event shows its revision.
-        let isUnnamed =
-            old?.hasExpiry != false && new?.hasExpiry != false && min(from, to) <= store.oldestReadable
+        let isUnnamed = old?.hasExpiry != false && new?.hasExpiry != false && mayLackName
         // Only a removed key can leave no trace. It may have been created again after both states.
         let isRemoved = store.record(bytes.span).map { $0.createdRevision > max(from, to) } ?? true
         return isRemoved && (isInGap || isUnnamed) ? nil : "omits \(key)"
@@ -116,15 +120,16 @@ struct PastQueryCheck {
         return wrongKey.map { "revert: at revision \(store.revision), that to \(past) is wrong for \($0)" }
     }
 
-    /// Whether the plan gives a key its past value. It must leave a key alone that has or had a TTL.
+    /// Whether the plan gives a key its past value. It must not restore a value with a TTL.
     private func restores(_ key: String, to past: Revision, _ plan: RevertPlan) -> Bool {
         let bytes = Array(key.utf8)
         let (old, current) = (model.record(of: key, at: past), store.record(bytes.span))
         let restored = plan.restored.first { $0.key == bytes }
         let result = plan.deleted.contains { $0.key == bytes } ? nil : restored ?? current
         if old?.isExpiringNamesake(of: current) == true, result == nil { return true }
-        let isSkipped = old?.hasExpiry == true || current?.hasExpiry == true
-        return result?.value == (isSkipped ? current : old)?.value
+        let isSkipped = VersionModel.skips(current, withPast: old, takesBackTTLs: store.rules.takesBackTTLs)
+        let due = isSkipped ? current : old
+        return result?.value == due?.value && result?.hasExpiry == due?.hasExpiry
     }
 
     // Searches ----------------------------------------------------------------------------------------------

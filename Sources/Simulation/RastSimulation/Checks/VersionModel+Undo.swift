@@ -24,27 +24,43 @@ extension VersionModel {
     }
 
     /// The key's state before the revisions, and the first of them. Nil if an undo leaves the key alone.
-    private func past(of key: String, before revisions: [Revision]) -> (record: Record?, first: Revision)? {
+    private func past(
+        of key: String, before revisions: [Revision], current: Record?, takesBackTTLs: Bool
+    ) -> (record: Record?, first: Revision)? {
         let own = versionedChanges(of: key).filter(revisions.contains)
-        guard let first = own.first, let last = own.last, record(of: key, at: last)?.hasExpiry != true else {
-            return nil
-        }
+        guard let first = own.first, let last = own.last else { return nil }
         let old = record(of: key, at: Revision(first.rawValue - 1))
-        return old?.hasExpiry == true ? nil : (old, first)
+        let undone = current.flatMap { $0.hasExpiry && revisions.contains($0.revision) ? $0 : nil }
+        let isSkipped = Self.skips(
+            undone ?? record(of: key, at: last), withPast: old, takesBackTTLs: takesBackTTLs)
+        return isSkipped ? nil : (old, first)
     }
 
     func check(
         undo body: JSONMembers, of revisions: [Revision], isChange: Bool, isDryRun: Bool
     ) throws(Violation) {
         let before = Revision(body.revision().rawValue - (isChange ? 1 : 0))
-        let after = body.revision()
+        try withTTLRule(after: before) { takesBackTTLs throws(Violation) in
+            try check(
+                undo: body, of: revisions, from: before, isDryRun: isDryRun, takesBackTTLs: takesBackTTLs)
+        }
+    }
+
+    private func check(
+        undo body: JSONMembers, of revisions: [Revision], from before: Revision, isDryRun: Bool,
+        takesBackTTLs: Bool
+    ) throws(Violation) {
         for key in Self.keys {
             func wrong(_ text: String) -> Violation {
                 Violation("undo: \(revisions) are taken back after revision \(before), and \(key) \(text)")
             }
-            let (current, new) = (record(of: key, at: before), record(of: key, at: after))
-            let isLock = current.map { $0.hasExpiry && revisions.contains($0.revision) } ?? false
-            guard !isLock, let (old, first) = past(of: key, before: revisions) else {
+            let (current, new) = (record(of: key, at: before), record(of: key, at: body.revision()))
+            let due = past(of: key, before: revisions, current: current, takesBackTTLs: takesBackTTLs)
+            // Once its permanent value is dropped, a key cannot be told from one that always had a TTL.
+            let isForgotten =
+                key == Self.expiringKey && body["skippedKeys"].texts.contains(key)
+                && due?.first ?? .empty <= keptSince(of: key)
+            guard let (old, first) = due, !isForgotten else {
                 if new?.revision != current?.revision { throw wrong("changes without cause") }
                 continue
             }
@@ -53,7 +69,8 @@ extension VersionModel {
             }
             guard later.isEmpty else { throw wrong("had changed at \(later)") }
             let isNamed = (body["restoredKeys"].texts + body["deletedKeys"].texts).contains(key)
-            guard isDryRun ? isNamed == (old?.value != current?.value) : new?.value == old?.value else {
+            func isOld(_ record: Record?) -> Bool { record?.value == old?.value && record?.hasExpiry != true }
+            guard isDryRun ? isNamed != isOld(current) : isOld(new) else {
                 throw wrong("does not get its earlier value")
             }
         }

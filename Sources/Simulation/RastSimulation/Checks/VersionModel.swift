@@ -28,11 +28,18 @@ struct VersionModel {
     /// In the order of ``keys``: the revision at which the budget last took a version.
     private var displacedAt = [Revision](repeating: .empty, count: keys.count)
     private var purges: [(revision: Revision, prefix: String)] = []
+    /// The revision at which the format was activated in which a TTL can be taken back.
+    private var ttlRuleSince: Revision?
     /// The first contradiction within the committed log.
     private(set) var problem: String?
 
     /// The keys that a prefix or a key selects. No key is the prefix of another one.
     static func keys(in prefix: String) -> [String] { keys.filter { $0.utf8.starts(with: prefix.utf8) } }
+
+    /// Whether a revert leaves a key alone because of a TTL. No key of the model ever has a lease.
+    static func skips(_ current: Record?, withPast old: Record?, takesBackTTLs: Bool) -> Bool {
+        old?.hasExpiry == true || current?.hasExpiry == true && (old == nil || !takesBackTTLs)
+    }
 
     // The log ----------------------------------------------------------------------------------------------
 
@@ -47,6 +54,7 @@ struct VersionModel {
             epoch = clock.number("epoch")
         }
         eventsAfter[store.revision] = store.oldestReadable
+        if store.rules.takesBackTTLs, ttlRuleSince == nil { ttlRuleSince = store.revision }
         problem = times.follow(entry, newEpoch: epoch, from: before, to: store) ?? problem
         followMerge(of: command, from: before, to: store)
         guard store.revision > before.revision else {
@@ -72,6 +80,7 @@ struct VersionModel {
         if !isPurge, !Self.isImport(command) {
             problem = MergeCheck(from: before, to: store).problem ?? problem
         }
+        problem = DisplacementCheck(store).problem ?? problem
         noteLosses(from: before, to: store)
     }
 
@@ -249,13 +258,35 @@ struct VersionModel {
         throw Violation("versions: the state of \(prefix) at \(point) is missing")
     }
 
+    /// Runs a check with the rule for TTLs that applied after a revision. An activation has no revision of
+    /// its own, so either rule may have applied after the last revision before it.
+    func withTTLRule(
+        after revision: Revision, _ check: (_ takesBackTTLs: Bool) throws(Violation) -> Void
+    ) throws(Violation) {
+        guard let since = ttlRuleSince, revision >= since else { return try check(false) }
+        if revision == since, (try? check(false)) != nil { return }
+        try check(true)
+    }
+
     /// A revert makes all its changes at one revision, and a dry run names them.
     func check(
         revert body: JSONMembers, of prefix: String, to point: PastPoint, isDryRun: Bool
     ) throws(Violation) {
+        let isChange = !isDryRun && (body.number("restored") != 0 || body.number("deleted") != 0)
+        let before = Revision(body.revision().rawValue - (isChange ? 1 : 0))
+        try withTTLRule(after: before) { takesBackTTLs throws(Violation) in
+            try check(
+                revert: body, of: prefix, from: before, to: point, isDryRun: isDryRun,
+                takesBackTTLs: takesBackTTLs)
+        }
+    }
+
+    private func check(
+        revert body: JSONMembers, of prefix: String, from before: Revision, to point: PastPoint,
+        isDryRun: Bool, takesBackTTLs: Bool
+    ) throws(Violation) {
         let counts = [body.number("restored"), body.number("deleted"), body.number("skipped")]
         let after = body.revision()
-        let before = isDryRun || counts[0] == 0 && counts[1] == 0 ? after : Revision(after.rawValue - 1)
         let past = times.revision(at: point, latest: before)
         func wrong(_ text: String) -> Violation {
             Violation("revert: \(prefix) goes from revision \(before) back to \(past), and \(text)")
@@ -267,18 +298,17 @@ struct VersionModel {
             var old = record(of: key, at: past)
             // A permanent key is new, whichever expiring key had its name before.
             if old?.isExpiringNamesake(of: current) == true { old = nil }
+            let isSkipped = Self.skips(current, withPast: old, takesBackTTLs: takesBackTTLs)
             if skipped.contains(key) {
-                guard old?.hasExpiry == true || current?.hasExpiry == true else {
-                    throw wrong("skips \(key)")
-                }
-            } else if old?.hasExpiry == true || current?.hasExpiry == true {
+                guard isSkipped else { throw wrong("skips \(key)") }
+            } else if isSkipped {
                 // Beyond the events, a key with a TTL that has ended leaves no name.
                 let isUnnamed = current == nil && past <= eventsAfter[before] ?? .empty
                 guard old?.revision == current?.revision || isUnnamed else {
                     throw wrong("does not name \(key)")
                 }
             } else if let old {
-                if old.value != current?.value { restored.append(key) }
+                if old.value != current?.value || current?.hasExpiry == true { restored.append(key) }
             } else if current != nil {
                 deleted.append(key)
             }

@@ -151,6 +151,7 @@ public struct Service: ~Copyable {
         state.isOnlyMember = replica.isOnlyMember
         state.logBatches = meters.logBatches
         state.storeBytesMax = replica.storeBytesMax
+        state.versionBudget = replica.past.versionBytes
         if !state.hasJoined { state.hasJoined = replica.hasJoined }
     }
 

@@ -155,7 +155,7 @@ extension CLI {
                 """
                 rast put other 1; seq 1000 | rast put a/large -; rast export >before
                 echo b=1 >new; printf 'b=1\\nlarge=1\\n' >both
-                echo '{"then":[{"delete":{"prefix":"a/"}}]}' >delete.json
+                echo '{"then":[{"delete":{"prefix":"a/"}},{"delete":{"key":"other"}}]}' >delete.json
                 """)
             for option in change.hasPrefix("txn") ? [""] : ["--dry-run", ""] {
                 try shell.run("rast \(change) \(option)", 1, "cannot be undone", "`rast backup . ", "--yes")
@@ -163,6 +163,17 @@ extension CLI {
             try shell.run("rast export | cmp - before")
             let text = try shell.run("rast \(change) --yes", 0, "cannot be undone", "to try it: rast undo 4 ")
             #expect(!text.contains("to undo this"))
+        }
+
+        @Test("the first change after a restore gets a verdict too")
+        func restoredCluster() throws {
+            let (shell, port) = (try session(), try Ports.free(1)[0])
+            try shell.run(
+                "seq 1000 | rast put a/large -; rast backup b.gz; rast restore b.gz --data restored")
+            try shell.start(
+                "rast serve --data restored --listen 127.0.0.1:\(port) --versions-bytes 1000",
+                until: LogMessage.becameLeader)
+            try shell.run("rast delete --prefix a/ --endpoints 127.0.0.1:\(port)", 1, "the old values")
         }
 
         @Test("an import counts only the keys that it changes")

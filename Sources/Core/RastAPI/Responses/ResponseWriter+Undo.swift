@@ -14,14 +14,16 @@ extension ResponseWriter {
     }
 
     /// The response to `/undo/check`. A token learns the numbers only if it may read all the keys.
-    public func parts(undoCheckOf body: [UInt8], in store: Store, for token: AccessToken?) -> HTTPParts {
+    public func parts(
+        undoCheckOf body: [UInt8], in store: Store, for token: AccessToken?, firstBudget: Int
+    ) -> HTTPParts {
         let ranges: [KeyRange]
         do throws(Refusal) {
             ranges = try UndoCheckRequest(reading: body.span).ranges
         } catch {
             return HTTPParts { append(error, storeRevision: store.revision, to: &$0) }
         }
-        let displaced = Displacement(of: ranges, in: store, by: token)
+        let displaced = Displacement(of: ranges, in: store, by: token, firstBudget: firstBudget)
         let isReadable = ranges.allSatisfy { token?.readable.contains($0) != false }
         let object = JSONWriter.line { json in
             json.field("revision", store.revision.rawValue)

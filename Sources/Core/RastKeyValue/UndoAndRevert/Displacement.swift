@@ -28,8 +28,10 @@ public struct Displacement: Equatable, Sendable {
     private static let smallChangeDivisor = 1_024
 
     /// Of a change to all keys in some ranges. With a token, only the keys that it may read or write count.
-    public init(of ranges: [KeyRange], in store: Store, by token: AccessToken? = nil) {
-        budget = store.versions.summary?.bytesMax ?? 0
+    ///
+    /// A new or restored store gets its budget only with its first write, so `firstBudget` must predict it.
+    public init(of ranges: [KeyRange], in store: Store, by token: AccessToken? = nil, firstBudget: Int = 0) {
+        budget = store.versions.summary?.bytesMax ?? firstBudget
         var keys = KeyCoverage(ranges)
         if let token { keys = keys.intersection(KeyCoverage(token.readable.ranges + token.writable.ranges)) }
         var (values, expiringBytes) = ([Record](), 0)

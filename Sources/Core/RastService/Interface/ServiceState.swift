@@ -47,6 +47,8 @@ public struct ServiceState: Sendable {
     public internal(set) var hasJoined = false
     /// The limit of the store that a leader enforces (rule 34).
     public internal(set) var storeBytesMax = Int.max
+    /// The budget for versions that this node would write to the log as the leader (rule 40).
+    public internal(set) var versionBudget = 0
     /// The cluster's tokens, as far as this node has applied them.
     public internal(set) var tokens: TokenSet?
     /// The names of the authors of all events up to ``revision``.

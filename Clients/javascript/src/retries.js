@@ -40,6 +40,8 @@ const SETTLING_CODES = ['condition_failed', 'key_not_found', 'lease_not_found', 
 export const POLL_MS = 2000;
 const PATIENCE_MS = 1000;
 const PATIENCE_MS_MAX = 8000;
+// A read of a range with one of these parameters is a search, which can keep a healthy node busy for seconds.
+const SEARCH_PARAMETERS = ['history', 'diff', 'at'];
 const UPLOAD_BYTES_PER_MS = 250;
 
 /** @param {number} ms */
@@ -174,6 +176,10 @@ export class RetryPlan {
     const request = this.#request;
     const query = Object.assign({}, request.query);
     let silenceMs = this.patienceMs;
+    if (!this.#isWrite && request.path === '/kv' && SEARCH_PARAMETERS.some(name => name in query)) {
+      // A retry would start the search again. The last third is for another node, in case this one is frozen.
+      silenceMs = Math.max(silenceMs, Math.min(this.msLeft * 2 / 3, 60_000));
+    }
     if (this.#isRepeatable && DATA_ROUTES.test(request.path)) {
       // The node gives up first, because it can often tell that a write was not applied.
       query.timeout ??= duration(0.9 * silenceMs);

@@ -78,6 +78,7 @@ public struct ClusterClient: Sendable {
             isWrite: request.isWrite, isRepeatable: request.isRepeatable, timeout: timeoutNanoseconds,
             patience: request.attemptNanoseconds)
         (terms.wait, terms.bodyBytes) = (request.waitNanoseconds, request.body?.count ?? 0)
+        terms.noteTarget(path: request.path, query: request.query)
         var plan = RetryPlan<ClientResponse>(terms, at: .now, jitter: .random(in: 0 ... .max))
         var open: [OpenAttempt] = []
         while true {

@@ -5,12 +5,14 @@ import http.server
 import json
 import ssl
 import threading
+import time
 
 from lib.cluster import call
 
 # A fault is one of these constants, a status with a JSON body, or the bytes of a stream that then breaks.
 LOST_RESPONSE = "the node applies the request, but the client gets no response"
 FROZEN_STREAM = "the node's stream stays open, but is silent after its first line"
+SLOW_RESPONSE = "the response takes 1.5 s"
 
 
 class FaultyProxy(http.server.ThreadingHTTPServer):
@@ -58,7 +60,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             cluster = self.server.cluster
             status, fields, content = call(
                 cluster.ports[1], self.command, path, body, dict(self.headers), 30, cluster.secrets.context)
-            if not fault:
+            if fault == SLOW_RESPONSE:
+                time.sleep(1.5)
+            if fault != LOST_RESPONSE:
                 self.respond(status, content, fields.get("Rast-Revision", 0))
 
     do_GET = do_PUT = do_POST = do_DELETE = relay

@@ -5,7 +5,7 @@ import random
 import ssl
 import threading
 
-from faulty_proxy import LOST_RESPONSE, FaultyProxy
+from faulty_proxy import LOST_RESPONSE, SLOW_RESPONSE, FaultyProxy
 from lib.cluster import Process, call, free_port, wait_until
 from remote import equal, integer
 
@@ -240,6 +240,14 @@ def a_lost_response_does_not_repeat_a_write(site, rast):
         admin.start("call", "DELETE", f"/cluster/tokens/once-{rast.name}").fails("unreachable", may_be_applied=True)
 
 
+def a_slow_search_is_not_started_again(site, rast):
+    with FaultyProxy(site.cluster) as proxy:
+        proxy.faults, proxy.faulty_methods = itertools.repeat(SLOW_RESPONSE), {"GET"}
+        admin = rast.another(endpoints=proxy.url, token=site.secrets.admin, timeout=30)
+        equal(admin.call("GET", "/kv?prefix=unchanged/&history")["changes"], [])
+        equal(sum("history" in request["path"] for request in proxy.requests), 1)
+
+
 def errors_say_whether_a_write_may_be_applied(site, rast):
     absent_node = f"https://127.0.0.1:{free_port()}"
     rast.another(endpoints=absent_node, timeout=0.1).start("put", "k", "v").fails("unreachable")
@@ -409,7 +417,7 @@ ALL = [
     wrong_transaction_fields_send_nothing, transactions_accept_every_field,
     endpoints_are_completed_or_refused, token_files_are_read_as_editors_save_them, connections_are_reused,
     a_lost_response_does_not_repeat_a_write, errors_say_whether_a_write_may_be_applied,
-    watch_events_name_their_author, expire_renews_the_ttl_and_keeps_the_value,
+    a_slow_search_is_not_started_again, watch_events_name_their_author, expire_renews_the_ttl_and_keeps_the_value,
     a_watch_resumes_after_its_last_complete_event, locks_exclude_the_command_and_report_their_loss,
     a_registration_returns_but_overwrites_nobody, a_repeat_of_a_write_with_a_large_response_is_not_applied,
     a_prefix_that_ends_within_a_name_deletes_only_on_request, credential_files_are_pem_and_a_missing_one_is_not_named,

@@ -131,6 +131,47 @@ struct RetryPlanTests {
         return fate
     }
 
+    private func terms(of path: String, _ query: String) -> RetryTerms {
+        var terms = RetryTerms(
+            isWrite: false, isRepeatable: true, timeout: 10_000 * millisecond, patience: 500 * millisecond)
+        terms.noteTarget(path: path.utf8, query: Array(query.utf8))
+        return terms
+    }
+
+    @Test(
+        "a node that works on a search gets no duplicate, also not by a redirect",
+        arguments: [("/kv", "prefix=a/&history"), ("/kv", "diff&from=2"), ("/kv", "at=2"), ("/undo", "")],
+        [1, 3])
+    func slowSearch(target: (path: String, query: String), nodeCount: Int) {
+        var choice = NodeChoice()
+        let nodes = Array(endpoints.prefix(nodeCount))
+        let request = SimulatedRequest(terms(of: target.path, target.query), nodes, &choice) {
+            $0.node.endpoint == nodes[0] || $0.isForwarded
+                ? Fate(result: success.result, endsAfter: 4_000 * millisecond)
+                : Fate(result: .redirected(to: (nodes[0], [])))
+        }
+        #expect(request.outcome == "settled")
+        #expect(request.attempts.count { $0.attempt.node.endpoint == nodes[0] } == 1)
+    }
+
+    @Test("a search fails over from a frozen node, also behind a load balancer", arguments: [1, 3])
+    func frozenSearch(nodeCount: Int) {
+        var choice = NodeChoice()
+        let request = SimulatedRequest(
+            terms(of: "/kv", "history"), Array(endpoints.prefix(nodeCount)), &choice
+        ) {
+            $0.id == 1 ? Fate(result: success.result, endsAfter: 1 << 50) : success
+        }
+        #expect(request.outcome == "settled")
+        #expect(request.now < (nodeCount == 1 ? 6_000 : 600) * millisecond)
+    }
+
+    @Test("other reads are not searches")
+    func plainReads() {
+        #expect(!terms(of: "/kv", "prefix=history&start=at").isSearch)
+        #expect(!terms(of: "/kv/a", "history").isSearch)
+    }
+
     @Test("whatever the nodes do, the outcome is true and timely, and a write takes effect at most once")
     func safety() throws {
         var outcomes: Set<String> = []

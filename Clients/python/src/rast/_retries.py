@@ -29,6 +29,8 @@ NOT_APPLIED_CODES = {
 # Nodes store these refusals under the idempotency key, so they hold for earlier attempts too.
 SETTLING_CODES = {"condition_failed", "key_not_found", "lease_not_found", "lease_exists"}
 PATIENCE_MAX = 8
+# A read of a range with one of these parameters is a search, which can keep a healthy node busy for seconds.
+SEARCH_PARAMETERS = {"history", "diff", "at"}
 # The time limit of a call with a timeout of 0.
 ONE_ATTEMPT_SECONDS = 3
 UPLOAD_BYTES_PER_SECOND = 250_000
@@ -172,6 +174,9 @@ class RetryPlan:
         request = self._request
         query = dict(request.query)
         timeout = self.patience
+        if not self._is_write and request.path == "/kv" and SEARCH_PARAMETERS & query.keys():
+            # A retry would start the search again. The last third is for another node, in case this one is frozen.
+            timeout = max(timeout, min(self._time_left * 2 / 3, 60))
         is_forwarded = FORWARDED_ROUTES.match(request.path)
         if is_forwarded:
             query["redirect"] = "no"

@@ -32,6 +32,7 @@ extension ClusterTransport {
             patience: UInt64(max(patience / .nanoseconds(1), 0)))
         terms.wait = wait
         terms.isForwardable = !call.isStream && !call.isGeneral
+        terms.noteTarget(path: call.path.utf8, query: Array(call.query.joined(separator: "&").utf8))
         if terms.timeout == 0 { throw RastError.unavailable("the request timed out before it was sent") }
         return try await withThrowingTaskGroup(of: AttemptEvent.self) { [terms] tasks in
             defer { tasks.cancelAll() }

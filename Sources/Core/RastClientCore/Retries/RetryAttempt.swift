@@ -13,12 +13,28 @@ package struct RetryTerms: Sendable {
     package var bodyBytes = 0
     /// Whether its route is known to take `redirect=no`. Otherwise only a redirect proves that.
     package var isForwardable = false
+    /// Whether a healthy node may work on it for seconds, which a duplicate would only prolong.
+    package var isSearch = false
 
     package init(isWrite: Bool, isRepeatable: Bool, timeout: UInt64, patience: UInt64) {
         self.isWrite = isWrite
         self.isRepeatable = isRepeatable
         self.timeout = timeout
         self.patience = patience
+    }
+
+    /// Sets ``isSearch`` for a dry run, and for a history, a diff or a past state of a range.
+    ///
+    /// - Parameters:
+    ///   - path: the request's path.
+    ///   - query: its query, without the question mark.
+    package mutating func noteTarget(path: some Sequence<UInt8>, query: [UInt8]) {
+        let names = query.split(separator: UInt8(ascii: "&")).map { parameter in
+            String(decoding: parameter.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
+        }
+        let route = String(decoding: Array(path), as: UTF8.self)
+        let readsPast = route == "/kv" && names.contains { ["history", "diff", "at"].contains($0) }
+        isSearch = !isWrite && (readsPast || route == "/undo" || route == "/revert")
     }
 }
 

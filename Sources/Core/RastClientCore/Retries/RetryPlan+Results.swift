@@ -84,7 +84,9 @@ extension RetryPlan {
             choice.bypass(node.endpoint, at: now)
             return forward(attempt, by: node)
         }
-        if choice.bypasses(location.endpoint, at: now) { return forward(attempt, by: node) }
+        if choice.bypasses(location.endpoint, at: now) || isSearching(location.endpoint, at: now) {
+            return forward(attempt, by: node)
+        }
         choice.leader = location.endpoint
         var next = attempt
         (next.node, next.redirect) = (choice.route(to: location.endpoint), (node, location.target))

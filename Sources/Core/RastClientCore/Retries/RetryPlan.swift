@@ -96,6 +96,7 @@ package struct RetryPlan<Answer> {
             leave(open[index], isUnreachable: true, &choice, at: now)
         }
         if attemptCount == 0 || now < lastStart, terms.isRepeatable || !mayBeApplied {
+            remaining = remaining.drop { isSearching($0, at: now) }
             if let node = remaining.popFirst().map(choice.route) {
                 let attempt = RetryAttempt(
                     node: node, isForwarded: terms.isForwardable && choice.bypassesAnyLeader(at: now),
@@ -121,6 +122,16 @@ package struct RetryPlan<Answer> {
         let half = min(RetryLimits.backoffMin << min(rounds, 10), RetryLimits.backoffMax) / 2
         nextRoundAt = now.advanced(by: half + jitter % half)
         rounds += 1
+    }
+
+    /// Whether an endpoint has this search already, and must not get a duplicate.
+    ///
+    /// The endpoint may be a load balancer that has chosen a frozen node. So it gets one more attempt when
+    /// half of the timeout is over.
+    func isSearching(_ endpoint: Endpoint, at now: MonotonicTime) -> Bool {
+        guard terms.isSearch else { return false }
+        let sentCount = open.count { $0.wasSent && $0.node.endpoint == endpoint }
+        return sentCount > (deadline.since(now) < terms.timeout / 2 ? 1 : 0)
     }
 
     private var isFutile: Bool {

@@ -2718,7 +2718,7 @@ components:
       properties:
         changes:
           type: array
-          description: The newest is first. A change counts only the keys whose versions are still known.
+          description: The newest is first. A write that repeated a value is listed only while it is current.
           items:
             type: object
             required: [revision, put, deleted, keys]
@@ -2730,6 +2730,10 @@ components:
               put: { $ref: '#/components/schemas/Count' }
               deleted: { $ref: '#/components/schemas/Count' }
               keys: { type: array, maxItems: 10, items: { type: string } }
+              missing: { $ref: '#/components/schemas/Count', description: 'The revision may have changed this many additional keys, whose versions are gone. Omitted if it is 0.' }
+        unknown: { type: array, maxItems: 100, items: { type: string }, description: 'Keys whose changes may be missing from this page, because their versions are gone. Keys in `busy` folders are not named. Omitted if it is empty.' }
+        gaps: { $ref: '#/components/schemas/Gaps', description: 'Ranges with additional such keys. Omitted if it is empty.' }
+        unknownThrough: { $ref: '#/components/schemas/Revision', description: 'Any change up to this revision may be missing, because the cluster was restored or upgraded then.' }
         more: { type: boolean, description: '`true` if older changes match too. For the next page, set `to` to the last revision minus 1.' }
         busy:
           type: array
@@ -2744,6 +2748,15 @@ components:
               writes: { $ref: '#/components/schemas/Count', description: The number of selected puts and removals. }
         earliest: { $ref: '#/components/schemas/Earliest' }
         repeatedTimes: { $ref: '#/components/schemas/RepeatedTimes' }
+    Gaps:
+      type: array
+      items:
+        type: object
+        required: [first, last]
+        additionalProperties: true
+        properties:
+          first: { type: string }
+          last: { type: string }
     Differences:
       type: object
       description: A page has at most `limit` keys in its three lists. It may be empty, although others follow.
@@ -2761,16 +2774,7 @@ components:
               new: { $ref: '#/components/schemas/Entry' }
         skipped: { type: array, items: { type: string }, description: 'Written keys that are locks, or have a TTL or lease. Removed ones may be omitted.' }
         unknown: { type: array, items: { type: string }, description: Written keys for which one of the states is not known. }
-        gaps:
-          type: array
-          description: Ranges in which deleted keys may be missing, because all their versions were evicted.
-          items:
-            type: object
-            required: [first, last]
-            additionalProperties: true
-            properties:
-              first: { type: string }
-              last: { type: string }
+        gaps: { $ref: '#/components/schemas/Gaps', description: 'Ranges in which deleted keys may be missing, because all their versions were evicted.' }
         revision: { $ref: '#/components/schemas/Revision', description: 'The revision of the new state, if it is known. Send it as `to` for further pages.' }
         next: { type: string, description: The `cursor` of the next page. Omitted on the last page. }
     Partial:

@@ -1,5 +1,9 @@
 // Shows who made a change, and when.
-/** @typedef {{revision: number, time?: string, by?: string, put: number, deleted: number, keys: string[]}} Change */
+/**
+ * @typedef {{
+ *   revision: number, time?: string, by?: string, put: number, deleted: number, keys: string[], missing?: number,
+ * }} Change
+ */
 
 /**
  * The parameters of a list with only this key.

@@ -1,8 +1,9 @@
 // Shows the recent changes of the folder on display, with their diffs, and follows new ones.
-const feedPageSize = 20, feedMax = 500, feedOpenKeys = 2, feedRepeatsMin = 3;
+const feedPageSize = 20, feedMax = 500, feedOpenKeys = 2, feedRepeatsMin = 3, feedUnseenMax = 20;
 const noChangesText = 'No changes to show. Keys with a TTL or lease, such as locks, are not listed here.';
-const noMatchesText = 'No changes match. Only the last 10 versions of each key are searched.';
+const noMatchesText = 'No changes match.';
 /** @typedef {{prefix: string, subfolders: boolean, writes: number}} BusyFolder */
+/** @typedef {{unknown?: string[], gaps?: {first: string, last: string}[], unknownThrough?: number}} Unseen */
 
 /**
  * `revision` is that of the store before the last read. `expanded` holds the series that the user has expanded.
@@ -41,6 +42,7 @@ function openFeed(folder) {
   setText($('changes-note'), 'Loading…');
   setText($('pause-changes'), 'Pause');
   $('busy-folders').replaceChildren();
+  showUnseen([]);
   $('more-changes').hidden = $('newest-changes').hidden = true;
   keepFeed();
 }
@@ -59,7 +61,7 @@ async function keepFeed() {
   if (own.isReading || own.revision === revision || started < own.nextAt || (own.isPaused && own.revision > 0)) return;
   own.isReading = true;
   const isSearch = Object.keys(own.filter).length > 0;
-  const { changes, busy, hasMore, error } = await readChanges(folder, limit, {
+  const { changes, busy, unseen, hasMore, error } = await readChanges(folder, limit, {
     ...own.filter, ...(own.pageEnd && { to: own.pageEnd }), ...(isSearch && !own.showsBusy && { busy: 'no' }),
   });
   own.isReading = false;
@@ -72,6 +74,7 @@ async function keepFeed() {
   own.changes = changes;
   showChanges(folder);
   showBusyFolders(busy);
+  showUnseen(unseen);
   $('newest-changes').hidden = !own.pageEnd;
   $('more-changes').hidden = !hasMore;
   // A few busy counters must not push all other changes off the page.
@@ -102,6 +105,22 @@ function showBusyFolders(busy) {
   else if (note.firstChild) setText(note.firstChild, text);
   else note.append(text, button('Include them', 'small', () => { feed.showsBusy = true; turnPage(0); }));
 }
+/**
+ * Names the keys whose changes the node could not see.
+ * @param {Unseen[]} pages
+ */
+function showUnseen(pages) {
+  const quoted = (/** @type {string} */ key) => `“${printable(key)}”`;
+  const keys = pages.flatMap(page => page.unknown ?? []).map(quoted);
+  const ranges = pages.flatMap(page => page.gaps ?? []).map(gap => `keys from ${quoted(gap.first)} to ${quoted(gap.last)}`);
+  const names = [...keys.slice(0, feedUnseenMax), ...ranges];
+  if (keys.length > feedUnseenMax) names.push(count(keys.length - feedUnseenMax, 'more key'));
+  const start = pages.find(page => page.unknownThrough)?.unknownThrough;
+  setText($('unseen-changes'), [
+    names.length && `Changes may be missing, because their versions are gone: ${names.join(', ')}.`,
+    start && `Changes up to revision ${start} may be missing, because the cluster was restored or upgraded then.`,
+  ].filter(Boolean).join(' '));
+}
 /** @param {string} folder */
 function showChanges(folder) {
   feed.rows = new Map(collapsed(feed.changes).map(({ change, hiddenCount }) => {
@@ -115,7 +134,8 @@ function showChanges(folder) {
  * One author's writes to a single key form a series. Deletes and changes to multiple keys always stand alone.
  * @param {Change} change
  */
-const seriesOf = ({ revision, by, put, deleted, keys }) => JSON.stringify(put === 1 && !deleted ? [keys, by] : revision);
+const seriesOf = ({ revision, by, put, deleted, keys, missing }) =>
+  JSON.stringify(put === 1 && !deleted && !missing ? [keys, by] : revision);
 /**
  * Keeps only the newest change of each long series.
  * @param {Change[]} changes
@@ -143,33 +163,37 @@ function expandButton(folder, change, hiddenCount) {
  * @param {string} folder
  * @param {number} limit
  * @param {object} filter
- * @returns {Promise<{changes: Change[], busy: BusyFolder[], hasMore: boolean, error?: string}>}
+ * @returns {Promise<{changes: Change[], busy: BusyFolder[], unseen: Unseen[], hasMore: boolean, error?: string}>}
  */
 async function readChanges(folder, limit, filter) {
   /** @type {Map<number, Change>} */
-  const found = new Map(), busy = [];
+  const found = new Map(), busy = [], unseen = [];
   let hasMore = false;
   for (const range of readableRanges(folder)) {
     const answer = await readHistory(range, limit, { ...filter, expiring: 'no' }, { patience: 30000 });
-    if (answer.status !== 200) return { changes: [], busy: [], hasMore: false, error: explainHistory(answer) };
+    if (answer.status !== 200) return { changes: [], busy: [], unseen: [], hasMore: false, error: explainHistory(answer) };
     busy.push(...answer.body.busy ?? []);
+    unseen.push(answer.body);
     hasMore ||= !!answer.body.more;
     for (const change of answer.body.changes) {
-      const { put, deleted, keys } = found.get(change.revision) ?? { put: 0, deleted: 0, keys: [] };
+      const { put, deleted, keys, missing } = found.get(change.revision) ?? { put: 0, deleted: 0, keys: [], missing: 0 };
       found.set(change.revision, {
         ...change, put: put + change.put, deleted: deleted + change.deleted, keys: [...keys, ...change.keys],
+        missing: Math.max(missing ?? 0, change.missing ?? 0),
       });
     }
   }
   const changes = [...found.values()].sort((a, b) => b.revision - a.revision).slice(0, limit);
-  return { changes, busy, hasMore: hasMore || found.size > limit };
+  return { changes, busy, unseen, hasMore: hasMore || found.size > limit };
 }
 
 /** @param {string} folder @param {Change} change @param {number} hiddenCount */
 function changeRow(folder, change, hiddenCount) {
-  const { revision, by, put, deleted, keys } = change, total = put + deleted;
-  const what = [put && `wrote ${count(put, 'key')}`, deleted && `deleted ${count(deleted, 'key')}`]
-    .filter(Boolean).join(', ');
+  const { revision, by, put, deleted, keys, missing } = change, total = put + deleted;
+  const what = [
+    put && `wrote ${count(put, 'key')}`, deleted && `deleted ${count(deleted, 'key')}`,
+    missing && `changed up to ${count(missing, 'more key')} whose versions are gone`,
+  ].filter(Boolean).join(', ');
   const head = make('p', null, ...(by ? [authorOf(by), ` ${what} `] : [`${capitalized(what)} `]),
     make('span', { class: 'quiet' }, agoOf(change), `${change.time ? ' · ' : ''}revision ${revision}`));
   // One click must never revert the whole store.

@@ -96,6 +96,8 @@ public enum BackgroundQueue {
     /// Pages, documents and lists.
     case responses
     case longResponses, backups
+    /// Queries about the past that read few records.
+    case lookups
     /// Short responses that may read the whole store.
     case scans
     /// Large events.

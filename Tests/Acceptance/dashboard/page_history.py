@@ -53,7 +53,7 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
             page = visitor.visit(follower, width, height, scheme, is_open=False)
             page.on("response", lambda each: refused.append(each.url) if each.status == 403 else None)
             sign_in(page, token)
-            for step in [previews, invalid_json, transfer, versions, folders, changes, search]:
+            for step in [previews, invalid_json, transfer, versions, folders, changes, search, unseen]:
                 step(page, store, f"app/{name}/{step.__name__}/", Camera(visitor, page, name))
             if name == "desktop":
                 older_pages(page, store)
@@ -261,6 +261,17 @@ def search(page: Page, store: Store, at: str, camera: Camera) -> None:
     expect(page.locator("#changes-note")).to_contain_text("No changes match")
     press(page.locator("#filter-changes"))
     expect(rows).to_have_count(20)
+
+
+def unseen(page: Page, store: Store, at: str, camera: Camera) -> None:
+    """The list names a key whose versions are gone, and does not show its change as smaller than it was."""
+    store.put({f"{at}color": "bad", f"{at}pool": "bad"})
+    store.put({f"{at}pool": "repaired"})
+    store.cluster.ask(1, f"/kv/{at}pool?history", "DELETE")
+    open_folder(page, at)
+    expect(page.locator("#unseen-changes")).to_contain_text(f"“{at}pool”")
+    expect(page.locator("#change-list li").last).to_contain_text("up to 1 more key")
+    camera.take("unseen")
 
 
 def older_pages(page: Page, store: Store) -> None:

@@ -196,6 +196,18 @@ struct HistoryRouteTests {
         #expect(try node.ask("GET /kv/app/a?at=3", as: admin).text == "1")
     }
 
+    @Test("a search names a key whose versions from its period are gone, and counts it in its change")
+    func unseen() throws {
+        let both = #"{"then":[{"put":{"key":"app/a","value":"3"}},{"put":{"key":"app/d","value":"1"}}]}"#
+        _ = try node.ask("POST /txn", both, as: admin)
+        _ = try node.ask("PUT /kv/app/a", "4", as: admin)
+        let search = "GET /kv?prefix=app/&history&from=7&to=8&earliest=no"
+        #expect(try node.ask(search, as: admin).text.hasSuffix(#""keys":["app/a","app/d"]}]}"# + "\n"))
+        _ = try node.ask("DELETE /kv/app/a?history", as: admin)
+        let end = #""keys":["app/d"],"missing":1}],"unknown":["app/a"]}"# + "\n"
+        #expect(try node.ask(search, as: admin).text.hasSuffix(end))
+    }
+
     @Test("a version names its writer, also after the token is revoked")
     func writers() throws {
         let token = try node.createToken(

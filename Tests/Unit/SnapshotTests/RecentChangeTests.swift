@@ -16,22 +16,25 @@ struct RecentChangeTests {
     private func listed(
         _ store: Store, _ prefix: String, limit: Int, includesExpiring: Bool = true
     ) -> (changes: [ListedChange], effort: Int) {
-        var effort = 0
-        let changes = store.lastChanges(
-            in: Modelled.folder(prefix), limit: limit, includesExpiring: includesExpiring, effort: &effort)
-        let rows = changes.map {
+        let search = ChangeSearch(in: Modelled.folder(prefix), of: store, includesExpiring: includesExpiring)
+        let rows = search.latest(limit: limit).changes.map {
             ListedChange(moment: $0.moment, counts: [$0.putCount, $0.deletedCount], keys: $0.keys)
         }
-        return (rows, effort)
+        return (rows, search.effort)
     }
 
-    /// Reads all keys and all versions.
+    /// Reads all keys, versions and events.
     private func scanned(_ store: Store, _ prefix: String, limit: Int) -> [ListedChange] {
         var records = Array(Modelled.keys(of: store, in: Modelled.folder(prefix)).values)
         // The marks of a deletion and of an expiry, as in the storage format.
         let removals = [Revision(2), Revision(3)]
         store.versions.view(of: Modelled.folder(prefix)).forEachList { list in
             records += list.entries.filter { $0.version > 0 || removals.contains($0.createdRevision) }
+            return true
+        }
+        records.removeAll { $0.revision > store.history.floor }
+        store.history.forEach(after: .end(of: store.history.floor)) { event in
+            if event.record.key.starts(with: prefix.utf8) { records.append(event.record) }
             return true
         }
         let changes = Dictionary(grouping: records, by: \.revision).sorted { $0.key > $1.key }

@@ -175,8 +175,8 @@ struct VersionTests {
         for key in keys { model.put(key, "1") }
         model.apply { Command.appendDelete(range: .all, idempotencyKey: nil, at: $0, to: &$1) }
         model.put("k15", "2")
-        var effort = 0
-        let changes = model.store.lastChanges(in: .all, limit: limit, includesExpiring: true, effort: &effort)
+        let changes = ChangeSearch(in: .all, of: model.store, includesExpiring: true).latest(limit: limit)
+            .changes
         let named = [["k15"], Array(keys.sorted().prefix(10))] + keys.reversed().map { [$0] }
         #expect(changes.map(\.keys) == named.prefix(limit).map { $0.map { Array($0.utf8) } })
         let counts = [[1, 0], [0, 30]] + keys.map { _ in [1, 0] }

@@ -10,11 +10,12 @@ struct ChangeTable {
     func write(_ document: JSONValue) throws {
         let changes = document.list("changes")
         guard let oldest = changes.last?["revision"]?.number else {
-            let limit = selection.isEmpty ? "" : " Only the last 10 versions of each key are searched."
-            return printError("no changes found for \(keys.text).\(limit)")
+            printError("no changes found for \(keys.text).")
+            return explainUnseen(in: document)
         }
         try writeTable([["REVISION", "TIME", "BY", "PUT", "DELETED", "KEYS"]] + changes.map(Self.row))
         explain(busy: document.list("busy"))
+        explainUnseen(in: document)
         if document["more"]?.boolean == true {
             let kept = selection.filter { "\($0.name)" != "to" }.flatMap { ["--\($0.name)", $0.value] }
             let words = kept + ["--to", "\(oldest - 1)"] + otherWords
@@ -28,6 +29,25 @@ struct ChangeTable {
         {
             let detail = printable(earliest["detail"]?.bytes ?? [])
             printError("a revert of all these keys can go back to revision \(revision). \(detail)")
+        }
+    }
+
+    /// Names the keys whose changes the node could not see.
+    private func explainUnseen(in document: JSONValue) {
+        let unknown = document.list("unknown").compactMap(\.bytes)
+        let ranges = document.list("gaps").map { gap in
+            let (first, last) = (quoted(gap["first"]?.bytes ?? []), quoted(gap["last"]?.bytes ?? []))
+            return first == last ? first : "keys from \(first) to \(last)"
+        }
+        let names = (unknown.isEmpty ? [] : [KeySummary.text(of: unknown)]) + ranges
+        if !names.isEmpty {
+            printError(
+                "changes may be missing, because their versions are gone: \(names.joined(separator: ", "))")
+        }
+        if let revision = document["unknownThrough"]?.number {
+            printError(
+                "changes up to revision \(revision) may be missing, because the cluster was restored or "
+                    + "upgraded then.")
         }
     }
 
@@ -46,10 +66,11 @@ struct ChangeTable {
         let (put, deleted) = (change["put"]?.number ?? 0, change["deleted"]?.number ?? 0)
         let keys = (change["keys"]?.elements ?? []).prefix(3).compactMap(\.string)
         let others = Int(clamping: put &+ deleted) - keys.count
+        let missing = change["missing"]?.number.map { " (and up to \($0) whose versions are gone)" } ?? ""
         return [
             change["revision"]?.digits ?? "", change["time"]?.string ?? "", change["by"]?.string ?? "",
             "\(put)", "\(deleted)",
-            keys.joined(separator: ", ") + (others > 0 ? " and \(others) more" : ""),
+            keys.joined(separator: ", ") + (others > 0 ? " and \(others) more" : "") + missing,
         ]
     }
 }

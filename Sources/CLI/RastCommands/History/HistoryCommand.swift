@@ -16,7 +16,8 @@ struct HistoryCommand: ParsableCommand {
 
             --from, --to and --by select the changes of a period or a token. With --from, the table hides \
             folders that changed more than 100 times in that period, such as queues and counters, and names \
-            them. Times without a time zone are local.
+            them. The command also names the keys whose versions from that period are gone. Times \
+            without a time zone are local.
 
             --purge requires an admin token. It does not affect backups or the current value, so replace or \
             delete a leaked secret first.
@@ -96,7 +97,9 @@ struct HistoryCommand: ParsableCommand {
                     : "current values are kept. The nodes are now removing the old versions from their disks."
             )
         } else if let versions = document?["versions"]?.elements {
-            if versions.isEmpty { throw failed("no version of \(keys.text) matches.") }
+            if versions.isEmpty {
+                throw failed("no version of \(keys.text) matches. Only its last 10 versions are searched.")
+            }
             try writeTable(
                 [["REVISION", "TIME", "BY", "EVENT", "VALUE"]] + versions.map(Self.row(ofVersion:)))
         } else if let document, document["changes"] != nil {

@@ -39,20 +39,20 @@ extension ResponseWriter {
     }
 
     /// `200` with the latest revisions that have changed the keys of a list.
-    public func parts(changesOf listing: ListRequest, in store: Store, staleness: Staleness?) -> HTTPParts {
+    ///
+    /// Once `isCancelled` returns true, the search ends early, and the response must not be sent.
+    public func parts(
+        changesOf listing: ListRequest, in store: Store, staleness: Staleness?,
+        isCancelled: @escaping () -> Bool
+    ) -> HTTPParts {
         var body = PartedText(Array("{\"changes\":[".utf8))
-        var effort = 0
-        let (parameters, limit) = (listing.parameters, listing.parameters.limit ?? 100)
-        let busy =
-            parameters.hasBusy
-            ? []
-            : store.busyFolders(
-                below: listing.prefix, in: listing.range, includesExpiring: parameters.hasExpiring,
-                matching: parameters.changes)
-        let found = store.lastChanges(
-            in: listing.range, limit: limit + 1, includesExpiring: parameters.hasExpiring,
-            matching: parameters.changes, hiding: busy, effort: &effort)
-        let changes = Array(found.prefix(limit))
+        let parameters = listing.parameters
+        let search = ChangeSearch(
+            in: listing.range, of: store, includesExpiring: parameters.hasExpiring,
+            matching: parameters.changes, isCancelled: isCancelled)
+        let busy = parameters.hasBusy ? [] : search.busyFolders(below: listing.prefix)
+        let found = search.latest(limit: parameters.limit ?? 100, hiding: busy)
+        let changes = found.changes
         body.append(changes, ownBytes: changes.flatMap(\.keys).reduce(0) { $0 + 48 + $1.count }) {
             [writers = store.writers] change, out in
             out.append("{\"revision\":", change.moment.revision.rawValue)
@@ -60,11 +60,13 @@ extension ResponseWriter {
             out.append(",\"put\":", UInt64(change.putCount))
             out.append(",\"deleted\":", UInt64(change.deletedCount))
             out.append("keys", keys: change.keys)
+            if change.missingCount > 0 { out.append(",\"missing\":", UInt64(change.missingCount)) }
             out.append(literal: "}")
         }
-        body.bytes.append(literal: found.count > limit ? "],\"more\":true" : "]")
+        body.bytes.append(literal: found.hasMore ? "],\"more\":true" : "]")
         if !busy.isEmpty { body.bytes.append(busy: busy) }
-        if parameters.hasEarliest { body.bytes.append(earliestIn: listing.range, of: store) }
+        body.bytes.append(found.unseen)
+        if parameters.hasEarliest, !isCancelled() { body.bytes.append(earliestIn: listing.range, of: store) }
         body.bytes.append(endWithRepeatedTimesOf: store)
         return parts(body) { appendHead(store.revision, staleness, to: &$0) }
     }
@@ -215,6 +217,26 @@ extension [UInt8] {
         guard let name = writers.name(of: stamp) else { return }
         append(literal: ",\"by\":")
         append(jsonString: name.span)
+    }
+
+    /// Appends the members that name what a search may have missed. A complete search has none.
+    fileprivate mutating func append(_ unseen: UnseenChanges) {
+        if !unseen.keys.isEmpty {
+            append(literal: ",\"unknown\":[")
+            append(separated: unseen.keys) { key, out in out.append(keyText: key.span) }
+            append(literal: "]")
+        }
+        if !unseen.gaps.isEmpty {
+            append(literal: ",\"gaps\":[")
+            append(separated: unseen.gaps) { gap, out in
+                out += JSONWriter.object {
+                    $0.field("first", String(decoding: gap.first, as: UTF8.self))
+                    $0.field("last", String(decoding: gap.last, as: UTF8.self))
+                }
+            }
+            append(literal: "]")
+        }
+        if let revision = unseen.through { append(",\"unknownThrough\":", revision.rawValue) }
     }
 
     fileprivate mutating func append(busy folders: [BusyFolder]) {

@@ -60,8 +60,8 @@ struct Call: ~Copyable {
     var heldAt: UInt64 = 0
     /// The start of its first attempt that failed or was held; 0 if none. Retries count the timeout from it.
     var timedFrom: UInt64 = 0
-    /// The kind of work among which ``ResponseScheduler`` counts it.
-    var longWork: LongWork?
+    /// Set while ``ResponseScheduler`` counts it among the calls that do long work.
+    var turn: Turn?
     var tokenCheck = TokenCheck()
     /// Its response is made from an old state of the store.
     var pin: StorePin?

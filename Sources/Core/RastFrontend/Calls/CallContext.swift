@@ -177,6 +177,17 @@ internal import RastWire
     /// The same for a response that may read the whole store. The thread for scans then makes it.
     func postponeScan() -> Bool { calls.scheduler.awaitsOthers(id, for: .scan, &calls) }
 
+    /// The same for a query about the past. It is a scan only if it reads many records.
+    func postponeQuery(reading recordCount: Int) -> Bool {
+        calls.scheduler.awaitsOthers(id, for: LongWork(reading: recordCount), &calls)
+    }
+
+    /// Its turn, if it was not postponed.
+    var turn: Turn? { call.turn }
+
+    /// Lets the next call begin its long work, although this one's response goes on.
+    func endTurn() { calls.scheduler.endLong(&call) }
+
     /// Charges a large response to the time of this iteration.
     func noteLargeResponse() { calls.budget.noteLargeResponse() }
 }

@@ -89,7 +89,7 @@ extension CallTable {
 
     /// Drops the request, with the memory that it holds.
     mutating func endRequest(_ id: CallID) {
-        if calls[id].longWork != nil { scheduler.endLong(&calls[id]) }
+        if calls[id].turn != nil { scheduler.endLong(&calls[id]) }
         if calls[id].waiter != nil { endWait(id) }
         calls[id].clear()
         if calls[id].memory.bytesCounted > 0 { updateMemory(id) }

@@ -22,6 +22,7 @@ extension Frontend {
                 // The client has closed its side, so the long poll has no reader.
                 if calls[id].phase.isPolling { return calls.close(id) }
                 if calls[id].phase.isListening { calls.report(.clientEnded, to: id) }
+                calls.scheduler.stopScan(id, &calls)
             }
             if calls.budget.isOver, !calls[id].sender.isPeer { calls.makeRunnable(id) } else { process(id) }
         }

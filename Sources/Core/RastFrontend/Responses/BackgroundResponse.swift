@@ -21,7 +21,7 @@ final class BackgroundResponse {
 
     private let source: any ChunkSource
     private let kind: ResponseKind
-    /// The queue that makes all chunks, and releases the source.
+    /// The queue that makes the next chunk, and releases the source.
     private var queue = BackgroundQueue.responses
     /// The memory that it takes until it ends.
     private var bytesHeld: Int
@@ -51,7 +51,7 @@ final class BackgroundResponse {
 
     /// Makes this the response of a call.
     func begin(_ id: CallID, _ calls: inout CallTable) {
-        if case .backup = kind { queue = .backups } else { queue = calls[id].longWork?.queue ?? .responses }
+        if case .backup = kind { queue = .backups } else { queue = calls[id].turn?.work.queue ?? .responses }
         beganAt = calls.now
         calls[id].phase.encode(self)
         if case .parts = kind { calls.setDeadline(id, after: calls.settings.idleTime) }
@@ -142,6 +142,8 @@ final class BackgroundResponse {
             }
             calls.count(id, status: parts.status)
             calls.scheduler.endLong(&calls[id])
+            // The remaining parts only encode the result, and must not wait for other scans.
+            if queue == .scans { queue = .longResponses }
         }
         hasBegun = true
         calls[id].sink.append(part)

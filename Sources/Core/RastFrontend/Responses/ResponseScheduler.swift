@@ -6,34 +6,6 @@ internal import RastCollections
 internal import RastKeyValue
 internal import RastService
 
-/// Work of another thread of which only a few run at a time. Each kind has its own queue and thread.
-enum LongWork: UInt8, CaseIterable {
-    /// A long response, such as a page of a list. Its cost follows its size.
-    case response
-    /// A short response that may read the whole store. It delays only other scans.
-    case scan
-
-    var queue: BackgroundQueue {
-        switch self {
-        case .response: .longResponses
-        case .scan: .scans
-        }
-    }
-}
-
-/// The calls with one kind of long work.
-private struct LongQueue {
-    /// Oldest first.
-    var waiting: [CallID] = []
-    var runningCount = 0
-
-    /// The second one follows the first without a pause.
-    private static let runningCountMax = 2
-
-    var isFull: Bool { runningCount >= Self.runningCountMax }
-    var canResume: Bool { !waiting.isEmpty && !isFull }
-}
-
 /// Owns the calls that wait for their turn, so that large responses do not delay small ones or writes.
 ///
 /// A call that has waited reads the state again. That is newer, so the response is still linearizable. Some
@@ -46,7 +18,7 @@ final class ResponseScheduler {
     /// The number of resumed ones that were postponed once more. They keep their positions.
     private var returned = 0
     /// By the raw value of their kind.
-    private var longQueues = LongWork.allCases.map { _ in LongQueue() }
+    private var longQueues = LongWork.allCases.map { LongQueue($0) }
     /// The lists that pause, oldest first, and when the next one continues.
     private var paused: Deque<CallID> = []
     private var throttle = Throttle(onePartIn: 8, credit: FrontendTimes.listCredit.nanoseconds)
@@ -99,9 +71,14 @@ final class ResponseScheduler {
 
     // Long responses --------------------------------------------------------------------------------------
 
-    /// Leaves long work for later if other calls are doing that kind. Returns whether it does.
+    /// Leaves long work for later if other calls are doing that kind. Returns false if the work may
+    /// begin now.
     func awaitsOthers(_ id: CallID, for work: LongWork, _ calls: inout CallTable) -> Bool {
-        if calls[id].longWork != nil { return false }
+        if work == .scan, calls[id].sender.isEnding {
+            refuseScan(id, &calls)
+            return true
+        }
+        if calls[id].turn != nil { return false }
         let index = Int(work.rawValue)
         if !longQueues[index].isFull, longQueues[index].waiting.isEmpty {
             begin(work, &calls[id])
@@ -113,13 +90,26 @@ final class ResponseScheduler {
     }
 
     private func begin(_ work: LongWork, _ call: inout Call) {
-        call.longWork = work
-        longQueues[Int(work.rawValue)].runningCount += 1
+        call.turn = longQueues[Int(work.rawValue)].beginTurn(of: call.clientID)
     }
 
     /// The call is answered or closed.
     func endLong(_ call: inout Call) {
-        if let work = call.longWork.take() { longQueues[Int(work.rawValue)].runningCount -= 1 }
+        if let turn = call.turn.take() { longQueues[Int(turn.work.rawValue)].end(turn) }
+    }
+
+    /// Stops the scan that is being made for a call whose client has closed its side.
+    func stopScan(_ id: CallID, _ calls: inout CallTable) {
+        guard calls[id].turn?.work == .scan, let response = calls[id].phase.background else { return }
+        response.end(id, &calls)
+        refuseScan(id, &calls)
+    }
+
+    /// TCP does not tell whether a client that has closed its side has left. One that still reads gets `429`.
+    /// The connection is closed, so that no later request receives the result of the scan.
+    private func refuseScan(_ id: CallID, _ calls: inout CallTable) {
+        let detail = "The client has closed its side of the connection, so this large query was cancelled."
+        calls.refuse(id, Refusal(429, .overloaded, detail), closing: true)
     }
 
     /// Continues the calls whose turn has come. Those whose timeout is over fail.
@@ -129,9 +119,7 @@ final class ResponseScheduler {
             let waiting = longQueues[index].waiting
             longQueues[index].waiting = waiting.filter { calls.isOpen($0) && !timesOut($0, &calls) }
             while longQueues[index].canResume {
-                // A client that has closed its side is probably gone, so the others come first.
-                let position = longQueues[index].waiting.firstIndex { !calls[$0].sender.isEnding } ?? 0
-                let id = longQueues[index].waiting.remove(at: position)
+                let id = longQueues[index].removeNext(calls)
                 begin(work, &calls[id])
                 postpone(id)
             }

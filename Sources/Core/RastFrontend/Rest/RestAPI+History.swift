@@ -74,9 +74,10 @@ extension RestAPI {
         } catch {
             return call.refuse(error)
         }
-        let range = undo != nil ? .all : revert?.range ?? listing?.range ?? KeyRange(key: key)
-        if store.keyAndListCount(in: range) >= TimeBudget.largePageEntries, call.postponeScan() { return }
-        let seconds = Int(call.host.clocks.wallClockMilliseconds / 1_000)
+        let range = revert?.range ?? listing?.range ?? KeyRange(key: key)
+        let recordCount = undo.map(store.recordCount(toPlan:)) ?? store.keyAndListCount(in: range)
+        if call.postponeQuery(reading: recordCount) { return }
+        let (seconds, turn) = (Int(call.host.clocks.wallClockMilliseconds / 1_000), call.turn)
         call.respondInParts(.read, bytes: PartedText.partBytes) { writer in
             if let undo { return .http(writer.parts(dryRunOf: undo, in: store)) }
             if let revert {
@@ -85,7 +86,11 @@ extension RestAPI {
             if let listing, listing.isDiff {
                 return .http(writer.parts(differencesOf: listing, in: store, staleness: staleness))
             }
-            if let listing { return .http(writer.parts(changesOf: listing, in: store, staleness: staleness)) }
+            if let listing {
+                return .http(
+                    writer.parts(changesOf: listing, in: store, staleness: staleness) { turn?.isOver == true }
+                )
+            }
             return .http(writer.parts(versionsOf: key, matching: filter, in: store, staleness: staleness))
         }
     }

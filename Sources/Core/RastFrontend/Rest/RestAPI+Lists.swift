@@ -21,7 +21,7 @@ extension RestAPI {
             let rewound = try store.rewound(to: past, for: keys, scansMax: TimeBudget.loopScansMax)
             respond(past: rewound, staleness, call)
         } catch .tooManyScans {
-            if call.postpone(isLong: true) { return }
+            if call.postponeQuery(reading: store.keyAndListCount(in: keys.range)) { return }
             let source = RewoundStore(store, to: past, for: keys, staleness)
             call.respond(BackgroundResponse(source, .past(source) { respond(past: $0, $1, $2) }))
         } catch {
@@ -49,6 +49,8 @@ extension RestAPI {
             return call.respond { $0.appendCount(listing, of: store, staleness: staleness, to: &$1) }
         }
         guard listing.isStream else { return respondPage(listing, store, staleness, call) }
+        // A read of the past has found its keys, and its client may take long to read them.
+        call.endTurn()
         let isGzip = compresses(listing, store, call.request.coding, now: now)
         let chunkBytes = call.reservedBytes(forChunks: CompressedList.chunkBytes, of: store)
         let bytes = isGzip ? BackgroundResponse.deflaterBytes + chunkBytes : LineStream.chunkBytes

@@ -5,7 +5,8 @@ extension Store {
     ///
     /// A write that has repeated a value is listed only while it is current, and does not count among the 10.
     public func lastVersions(of key: [UInt8]) -> [(kind: Event.Kind, record: Record)] {
-        var found = (versions.list(of: key).entries + [record(key.span)].compactMap { $0 })
+        let kept = versions.list(of: key).entries
+        var found = (kept + [record(key.span)].compactMap { $0 })
             .compactMap { record in record.eventKind.map { (kind: $0, record: record) } }
         // A frequently written key has many events, but only those after its last kept values can be listed.
         let start = found.dropLast(VersionList.countMax).last?.record.revision ?? Revision(0)
@@ -22,7 +23,13 @@ extension Store {
             all.append(version)
         }
         func isRepeat(_ index: Int) -> Bool {
-            rules.keepsSortedRuns && index + 1 < all.count && all[index].record.repeats(all[index + 1].record)
+            guard rules.keepsSortedRuns, index + 1 < all.count else { return false }
+            let (record, earlier) = (all[index].record, all[index + 1].record)
+            // Only a mark may be left of a version with a TTL or lease between the two.
+            let removesExpiry = kept.contains {
+                $0.mark == .expiring && $0.revision > earlier.revision && $0.revision < record.revision
+            }
+            return record.repeats(earlier) && !(removesExpiry && rules.takesBackTTLs)
         }
         let different = all.indices.lazy.filter { !isRepeat($0) }.prefix(VersionList.countMax)
         return (isRepeat(0) ? [all[0]] : []) + different.map { all[$0] }

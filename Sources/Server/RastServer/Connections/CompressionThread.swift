@@ -88,6 +88,8 @@ struct Compression: Sendable {
     private let longResponses: CompressionThread
     /// Separate, so that no list waits for a history or for the usage of a large store.
     private let scans: CompressionThread
+    /// Separate, so that small queries about the past wait neither for scans nor for large responses.
+    private let lookups: CompressionThread
     /// Separate, so that no list waits for a backup's chunk.
     private let backups: CompressionThread
     /// Encodes large events. Separate, so that watchers do not wait for large responses.
@@ -98,6 +100,7 @@ struct Compression: Sendable {
         responses = try CompressionThread(named: "compressor", niceness: 5)
         longResponses = ioThreads == 0 ? responses : try CompressionThread(named: "long", niceness: 5)
         scans = try CompressionThread(named: "scans", niceness: 5)
+        lookups = try CompressionThread(named: "lookups", niceness: 0)
         backups = try CompressionThread(named: "backup", niceness: 10, throttledBy: log)
     }
 
@@ -105,6 +108,7 @@ struct Compression: Sendable {
         switch queue {
         case .responses: responses
         case .longResponses: longResponses
+        case .lookups: lookups
         case .scans: scans
         case .backups: backups
         case .events: events

@@ -139,40 +139,11 @@ struct PastQueryCheck {
         if random.happens(600_000) { filter.from = drawPoint() }
         if random.happens(600_000) { filter.to = drawPoint() }
         if random.happens(500_000) { filter.writer = drawChange()?.writer.map { Array($0.utf8) } }
-        let limit = 1 + random.index(20)
-        var effort = 0
-        let found = store.lastChanges(
-            in: range, limit: limit, includesExpiring: true, matching: filter, effort: &effort)
-        let revisions = found.map(\.moment.revision)
-        func wrong(_ text: String) -> String {
-            "search: at revision \(store.revision), \(filter) finds \(revisions) in \(prefix), \(text)"
-        }
-        for result in found {
-            for key in result.keys.map({ String(decoding: $0, as: UTF8.self) }) {
-                let change = model.changes(of: key).last { $0.revision == result.moment.revision }
-                guard let change, keys.contains(key), matches(change, filter) else {
-                    return wrong("but \(key) has no such change at \(result.moment.revision)")
-                }
-            }
-        }
-        // Versions may be lost, but the write of a current value is always known.
-        let oldestDue = found.count < limit ? Revision.empty : revisions[limit - 1]
-        for change in keys.compactMap({ model.changes(of: $0).last }) where change.record != nil {
-            if change.revision > oldestDue, matches(change, filter), !revisions.contains(change.revision) {
-                return wrong("without \(change.revision)")
-            }
-        }
-        return nil
-    }
-
-    private func matches(_ change: VersionModel.Change, _ filter: ChangeFilter) -> Bool {
-        func isReached(by point: PastPoint) -> Bool {
-            switch point {
-            case .revision(let revision): change.revision <= revision
-            case .time(let time): model.times.seconds(of: change.revision) <= time / 1_000
-            }
-        }
-        return filter.from.map(isReached) != true && filter.to.map(isReached) != false
-            && (filter.writer == nil || filter.writer == change.writer.map { Array($0.utf8) })
+        let check = SearchCheck(
+            prefix: prefix, filter: filter, includesExpiring: random.happens(600_000), model: model,
+            revision: store.revision, eventsFloor: store.history.floor)
+        let search = ChangeSearch(
+            in: range, of: store, includesExpiring: check.includesExpiring, matching: filter)
+        return check.problem(of: SearchCheck.Page(search.latest(limit: 1 + random.index(20))))
     }
 }

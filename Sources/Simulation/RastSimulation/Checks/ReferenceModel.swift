@@ -74,6 +74,9 @@ struct ReferenceModel {
         }
     }
 
+    /// Every state so far had all events after this revision.
+    var eventsFloor: Revision { store.history.floor }
+
     /// Applies all committed entries.
     mutating func advance(through table: EntryTable) {
         while applied < table.committed.count {

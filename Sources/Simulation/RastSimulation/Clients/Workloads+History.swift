@@ -1,4 +1,4 @@
-// The history workload: lists of versions, reads of the past, reverts, undos and purges (rule 40).
+// The history workload: lists of versions, searches, reads of the past, reverts, undos and purges (rule 40).
 internal import RaftCore
 internal import RastKeyValue
 internal import RastLocalNode
@@ -14,11 +14,26 @@ struct NamedPoint {
 
 /// A request for keys of the ``VersionModel``. A target that ends with a separator is a prefix.
 struct HistoryRequest {
+    struct Search {
+        /// The beginning of its period, or the end.
+        let bound: NamedPoint
+        let isEnd: Bool
+        let limit: Int
+        let includesExpiring: Bool
+
+        var filter: ChangeFilter { isEnd ? ChangeFilter(to: bound.point) : ChangeFilter(from: bound.point) }
+        var parameters: String {
+            "\(isEnd ? "to" : "from")=\(bound.text)&limit=\(limit)&expiring=\(includesExpiring)&"
+        }
+    }
+
     enum Action {
         case put(hasTTL: Bool)
         /// Writes the same value each time.
         case repeatedPut
-        case delete, listVersions, purge
+        case delete, purge
+        /// The versions of a key, or a search among those of a prefix.
+        case listVersions(Search?)
         case read(at: NamedPoint)
         case revert(to: NamedPoint, isDryRun: Bool)
         case undo([Revision], isDryRun: Bool)
@@ -37,7 +52,7 @@ struct HistoryRequest {
         case .put(let hasTTL): return ("PUT \(path)" + (hasTTL ? "ttl=1500ms&" : ""), value)
         case .repeatedPut: return ("PUT \(path)", "same")
         case .delete: return ("DELETE \(path)", nil)
-        case .listVersions: return ("GET \(path)history&", nil)
+        case .listVersions(let search): return ("GET \(path)history&\(search?.parameters ?? "")", nil)
         case .purge: return ("DELETE \(path)history&", nil)
         case .read(let past): return ("GET \(path)at=\(past.text)&", nil)
         case .revert(let past, let isDryRun):
@@ -68,7 +83,12 @@ struct HistoryRequest {
             self.init(.put(hasTTL: key == VersionModel.expiringKey && client.random.happens(600_000)), key)
         case ..<85: self.init(.delete, key)
         case ..<90: self.init(.delete, prefix)
-        case ..<120: self.init(.listVersions, key)
+        case ..<110: self.init(.listVersions(nil), key)
+        case ..<125:
+            let search = Search(
+                bound: past, isEnd: client.random.happens(400_000), limit: 1 + client.random.index(60),
+                includesExpiring: client.random.happens(500_000))
+            self.init(.listVersions(search), prefix)
         case ..<155: self.init(.read(at: past), target)
         case ..<175 where !undoable.isEmpty:
             let revisions = (0...client.random.index(3)).map { _ in
@@ -108,7 +128,7 @@ extension Workloads {
             try checkOrder(of: body.revision(), seenBy: client, isChange: true)
         case (.delete, nil), (.purge, nil):
             try checkOrder(of: body.revision(), seenBy: client, isChange: false)
-        case (.listVersions, nil), (.listVersions, "key_not_found"):
+        case (.listVersions(nil), nil), (.listVersions(nil), "key_not_found"):
             let (listed, revision) = (body["versions"].elements, response.number("rast-revision") ?? 0)
             try checkOrder(of: Revision(revision), seenBy: client, isChange: false)
             try versions.check(versions: listed, of: target, at: Revision(revision))
@@ -117,6 +137,13 @@ extension Workloads {
             client.knownPoint = version.text("time").map {
                 NamedPoint(seconds: versions.times.seconds(of: version.revision()), text: $0)
             }
+        case (.listVersions(let search?), nil):
+            let revision = Revision(response.number("rast-revision") ?? 0)
+            try checkOrder(of: revision, seenBy: client, isChange: false)
+            let check = SearchCheck(
+                prefix: target, filter: search.filter, includesExpiring: search.includesExpiring,
+                model: versions, revision: revision, eventsFloor: oracle.model.eventsFloor)
+            if let problem = check.problem(of: SearchCheck.Page(body)) { throw Violation(problem) }
         case (.read(let past), nil) where request.isPrefix:
             let found = body["entries"].elements.map {
                 (key: $0.text("key") ?? "", value: $0.bytes("value") ?? [], revision: $0.revision())

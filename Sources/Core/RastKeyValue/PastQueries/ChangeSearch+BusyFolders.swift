@@ -17,6 +17,15 @@ public struct BusyFolder: Sendable {
         key.count >= prefix.count && compareBytes(key.extracting(first: prefix.count), prefix.span) == 0
             && (includesSubfolders || subfolderEnd(in: key, after: prefix.count) == nil)
     }
+
+    func contains(_ gap: KeyGap) -> Bool {
+        (includesSubfolders || !gap.spansFolders) && gap.first.withKey { contains($0) }
+            && gap.last.withKey { contains($0) }
+    }
+}
+
+extension [BusyFolder] {
+    func hide(_ record: Record) -> Bool { contains { folder in record.withKey { folder.contains($0) } } }
 }
 
 /// The length of the key's next folder, which ends with `/` or `:`.
@@ -52,24 +61,19 @@ private struct FolderDivision {
     var rest = WriteTally()
 }
 
-extension Store {
+extension ChangeSearch {
     /// These limits bound the memory and the time of a search, and the length of its result.
     private static let talliedSubfoldersMax = 10_000
     private static let dividedFoldersMax = 16
     private static let busyFoldersMax = 50
 
     /// The busy folders below `prefix`, the busiest first. It is empty if no other change would remain.
-    ///
-    /// The parameters are those of ``lastChanges(in:limit:includesExpiring:matching:hiding:effort:)``.
-    public func busyFolders(
-        below prefix: [UInt8], in range: KeyRange, includesExpiring: Bool, matching filter: ChangeFilter
-    ) -> [BusyFolder] {
+    public func busyFolders(below prefix: [UInt8]) -> [BusyFolder] {
         var divisionsLeft = Self.dividedFoldersMax
         func divide(_ folder: [UInt8]) -> FolderDivision {
             divisionsLeft -= 1
             var division = FolderDivision()
-            let keys = range.clipped(to: KeyRange(prefix: folder))
-            for (name, tally) in tallies(below: folder, in: keys, includesExpiring, filter) {
+            for (name, tally) in tallies(below: folder) {
                 if !tally.isBusy {
                     division.rest.add(tally)
                 } else if name != folder, divisionsLeft > 0, case let inner = divide(name),
@@ -92,13 +96,10 @@ extension Store {
 
     /// Counts the writes to each subfolder, in byte order. The keys directly in `folder` come first, under
     /// the name of `folder`. The result is empty if there are too many subfolders.
-    private func tallies(
-        below folder: [UInt8], in range: KeyRange, _ includesExpiring: Bool, _ filter: ChangeFilter
-    ) -> [(name: [UInt8], tally: WriteTally)] {
+    private func tallies(below folder: [UInt8]) -> [(name: [UInt8], tally: WriteTally)] {
         var tallies: [[UInt8]: WriteTally] = [:]
         var (names, name) = ([[UInt8]](), [UInt8]())
-        let search = ChangeSearch(in: range, of: self, includesExpiring: includesExpiring, matching: filter)
-        _ = search.forEachWrite { record in
+        forEachWrite(in: range.clipped(to: KeyRange(prefix: folder))) { record in
             name.removeAll(keepingCapacity: true)
             record.withKey { key in
                 let end = subfolderEnd(in: key, after: folder.count) ?? folder.count

@@ -68,7 +68,9 @@ struct PastView {
             where event.revision > past && event.record.withKey({ keys.range.contains($0) }) {
                 keyGrowth += event.keyGrowth
                 guard event.record.withKey({ needed.contains($0) }) else { continue }
-                if let previous = event.previous, previous.revision <= past { replaced.put(previous) }
+                guard let previous = event.previous, previous.revision <= past else { continue }
+                try budget.spend(1)
+                replaced.put(previous)
             }
         }
     }

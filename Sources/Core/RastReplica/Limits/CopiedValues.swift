@@ -1,4 +1,5 @@
 // Small writes that copy large values, such as a change of a TTL, need memory for a moment (rule 51).
+internal import RaftCore
 internal import RastKeyValue
 
 extension Replica {

@@ -24,7 +24,7 @@ struct ResponseReader {
     private(set) var body: [UInt8] = []
     /// Whether the body goes to the sink.
     private(set) var isStreaming = false
-    /// Whether the body has neither a length nor chunks, so that it ends with the connection (RFC 9112 §6.3).
+    /// Whether the body has neither a length nor chunks, so it ends with the connection (RFC 9112 §6.3).
     private(set) var endsWithConnection = false
 
     init(to sink: (any BodySink)? = nil) { self.sink = sink }

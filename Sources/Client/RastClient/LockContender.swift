@@ -14,6 +14,8 @@ struct LockContender {
     private static let waitMax = Duration.seconds(1 << 30)
     /// The length of one request's wait. Only after it can the client tell that its node hangs.
     private static let pollTime = Duration.seconds(2)
+    /// A place ends 10 s after its last request, so the client must leave a silent node well before that.
+    private static let patienceMax = Duration.seconds(2)
 
     init(_ client: RastClient, kind: String, name: String, value: RastValue) throws {
         if let refusal = LockKeys.refusal(kind: kind, name: name) { throw RastError.invalidArgument(refusal) }
@@ -69,6 +71,7 @@ struct LockContender {
         try call.attach(value)
         // An earlier attempt leaves no doubt about a refusal: revoking the lease undoes whatever it did.
         call.isWrite = false
+        call.patienceMax = Self.patienceMax
         while true {
             let pollEnd = CallDeadline.now + Self.pollTime
             call.waitsUntil = min(pollEnd, deadline ?? pollEnd)

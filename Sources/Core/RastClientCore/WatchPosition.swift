@@ -1,4 +1,4 @@
-// Where a watch resumes, and the lines of its stream: for the command line and `RastClient` (http-api.md §3).
+// Where a watch resumes, and the lines of its stream, for the command and `RastClient` (http-api.md §3).
 
 /// The place of a watch in the cluster's events.
 ///

@@ -77,6 +77,7 @@ def lock_queue(page: Page, store: Store) -> None:
     expect(page.locator("#lock-state")).to_contain_text(re.compile(r"expires in (29|30) min.* 1 client waiting"))
     expect(page.locator("#lock-waiters li")).to_have_text([f"job-78 · lease {lease}"])
     expect(page.locator("#save")).to_be_hidden()
+    expect(page.locator("#ttl")).not_to_be_editable()
     press(page.get_by_role("button", name="Release…"))
     press(page.locator("#ask-yes"))
     expect(page.locator("#done")).to_contain_text("Released “lock/shop/deploy”.")

@@ -83,6 +83,21 @@ extension CLI {
             #expect(try shell.run(members) == "[1,2,9]\n")
         }
 
+        @Test("rast recover tells a cluster with tokens to name its new members", arguments: [true, false])
+        func recoveryAdvice(hasTokens: Bool) throws {
+            let output = try shell.run(
+                """
+                set -e; export RAST_ENDPOINTS=http://127.0.0.1:\(ports[0])
+                \(serve) \(peer("n1")) &>log &
+                trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
+                until rast put k v &>/dev/null; do sleep 0.1; done
+                \(hasTokens ? "rast token create root --admin &>token" : "")
+                kill $!; wait $!
+                rast recover --data d --yes
+                """, 0, "--join URL")
+            #expect(output.contains("rast members add ID") == hasTokens)
+        }
+
         @Test("the metric and the warning follow the CA in use, not an old one", arguments: [true, false])
         func expiry(isForPeers: Bool) throws {
             let old = try CertificateAuthority(name: "old", validity: Certificate.validity(days: 1))

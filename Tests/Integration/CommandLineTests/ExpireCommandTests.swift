@@ -5,10 +5,10 @@ import Testing
 extension CLI {
     @Suite("Expiring keys in scripts", .serialized)
     struct ExpireCommands {
-        private func session() throws -> ShellSession {
+        private func session(_ options: String = "") throws -> ShellSession {
             let (shell, port) = (try ShellSession(), try Ports.free(1)[0])
             try shell.start(
-                "rast serve --data d --listen 127.0.0.1:\(port)", until: LogMessage.becameLeader)
+                "rast serve --data d --listen 127.0.0.1:\(port) \(options)", until: LogMessage.becameLeader)
             shell.profile = """
                 set -e; export RAST_ENDPOINTS=http://127.0.0.1:\(port)
                 holds() { rast get k -o json | jq -e "$1"; }
@@ -86,7 +86,6 @@ extension CLI {
             for request in requests { try shell.run("post \(request)", 22, "ttl=keep") }
             let commands = [
                 "rast put $K x --ttl 1h", "rast put $K x --ttl none", "rast put $K x --lease 8",
-                "rast expire $K 1h", "rast expire $K none",
                 #"echo '{"then":[{"put":{"key":"'$K'","value":"x"}}]}' | rast txn -"#,
             ]
             for command in commands { try shell.run(command, 1, "ttl=keep") }
@@ -99,6 +98,17 @@ extension CLI {
                 post v3/kv/put -d '{"key":"\(encoded)","value":"Ng==","ignore_lease":true}'
                 rast get $K -o json | jq -e '.lease == "7" and .value == "6" and .version == 6'
                 """)
+        }
+
+        @Test("rast expire leaves a held lock on its lease in both formats", arguments: [10, 11])
+        func expiredLock(format: Int) throws {
+            let shell = try session("--hold-format \(format)")
+            try shell.run(#"curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'"#)
+            for key in ["lock/a", "election/a"] {
+                try shell.run("rast put \(key) 1 --lease 7")
+                for ttl in ["1h", "none"] { try shell.run("rast expire \(key) \(ttl)", 1, "stay on lease 7") }
+                try shell.run(#"rast get \#(key) -o json | jq -e '.lease == "7"'"#)
+            }
         }
 
         @Test("any other key can leave its lease")

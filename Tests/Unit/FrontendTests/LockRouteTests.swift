@@ -339,6 +339,44 @@ struct LockRouteTests {
         #expect(statuses == [409, 409, 409, 409, 200])
     }
 
+    @Test("the key of rast lock --hold can get another TTL, but cannot become permanent")
+    func heldByTTL() throws {
+        try hold()
+        let fields = "Content-Type: text/plain; host=a\r\nIf-Match: \"2\"\r\n"
+        try #require(try node.ask("PUT /kv/lock/a?ttl=10m", "first", as: fields).status == 200)
+        #expect(try node.ask("PUT /kv/lock/a", "x").status == 409)
+        #expect(try node.ask("POST /kv/lock/a?ttl=none", "").status == 409)
+        #expect(try node.ask("POST /txn", #"{"then":[{"put":{"key":"lock/a","value":"x"}}]}"#).status == 409)
+        #expect(try node.ask("POST /kv/lock/a?ttl=1m", "").status == 200)
+    }
+
+    @Test("a place cannot become permanent, but another key in its folder can", arguments: [0, 5_000])
+    func permanentPlace(silence: Int) throws {
+        try grant(900)
+        for name in ["900", "job"] { try node.ask("PUT /kv/lock-queue/a/\(name)?lease=900", "") }
+        node.wait(for: .milliseconds(UInt64(silence)))
+        #expect(try node.ask("POST /kv/lock-queue/a/900?ttl=none", "").status == 409)
+        #expect(try node.ask("PUT /kv/lock-queue/a/900", "").status == 409)
+        #expect(try node.ask("POST /kv/lock-queue/a/job?ttl=none", "").status == 200)
+    }
+
+    @Test("revoking a lease also ends its overdue place, but no other key with a TTL")
+    func revokedOverduePlace() throws {
+        let lease = try hold()
+        try grant(900)
+        try waiter("wait=5m&lease=900").close()
+        try release(lease)
+        node.wait(for: .milliseconds(5_000))
+        let place = try node.ask("GET /kv/lock-queue/a/900")
+        try #require(place.status == 200)
+        try #require(place.field("rast-lease") == nil)
+        for name in ["job", "job", "901"] { try node.ask("PUT /kv/lock-queue/b/\(name)?ttl=5s", "") }
+        try release("900")
+        node.wait(for: .milliseconds(500))
+        #expect(try node.ask("POST /lock/a", "").status == 201)
+        for name in ["job", "901"] { #expect(try node.ask("GET /kv/lock-queue/b/\(name)").status == 200) }
+    }
+
     @Test("revoking the client's lease ends its wait, and the node replaces a lease of its own")
     func revoked() throws {
         let lease = try hold()

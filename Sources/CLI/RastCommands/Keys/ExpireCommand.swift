@@ -40,10 +40,21 @@ struct ExpireCommand: ParsableCommand {
         let key = try keyBytes(name, isWritten: true)
         let ttl = ttl == "none" ? ttl : try ttlParameter(ttl, of: "TTL")
         var client = try options.client()
-        var request = ClientRequest.write(.post, keyPath(key))
-        request.add("ttl", ttl)
-        ifRevision.map(WriteCondition.revision)?.apply(to: &request)
-        let response = try client.send(request)
+        let given = ifRevision.map(WriteCondition.revision)
+        let isLock = key.starts(with: "lock/".utf8) || key.starts(with: "election/".utf8)
+        let response = try client.readAndWrite(key, if: given) { known, condition, client in
+            if case .absent = known { throw failed("nothing was changed: there is no key \(quoted(key)).") }
+            // Nodes refuse this only from format 11 on.
+            if isLock, let lease = known["lease"]?.string {
+                throw failed(
+                    "nothing was changed: \(quoted(key)) is a held lock or election, and must stay on lease "
+                        + "\(lease). To extend it, renew the lease. To free it, delete the key.")
+            }
+            var request = ClientRequest.write(.post, keyPath(key))
+            request.add("ttl", ttl)
+            condition?.apply(to: &request)
+            return try client.send(request)
+        }
         if response.status == 412 || response.problem?.code == "key_not_found" {
             throw failed("nothing was changed: \(present(key, response)).")
         }

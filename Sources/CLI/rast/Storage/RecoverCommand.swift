@@ -101,6 +101,14 @@ struct RecoverCommand: ParsableCommand {
             \(protection.advice(hasTokens: kept.store.tokens != nil))
             Then give this node --join too, so that it starts no empty cluster if it loses its disk.
             """)
+        let hasOnlyCertificates =
+            protection.intersection([.peerTLS, .peerNames, .peerSecret, .insecurePeers]) == .peerTLS
+        guard hasOnlyCertificates, kept.store.tokens != nil || protection.hasTokens else { return }
+        try writeLine(
+            """
+            The cluster has tokens, so each new member waits until you name it:
+              rast members add ID --url MEMBER_URL --role voter
+            """)
     }
 
     /// The fields of the report in JSON. Without a complete state, it has no `keys` and no `revision`.

@@ -34,6 +34,8 @@ struct ClusterCall {
     var deadline: CallDeadline?
     /// The end of a long poll, from which the timeout counts. Such a call does not wait behind others either.
     var waitsUntil: CallDeadline?
+    /// The longest silence before a further attempt starts, if a quarter of the timeout may be too long.
+    var patienceMax: Duration?
 
     init(_ method: HTTPMethod, _ path: String) {
         self.method = method

@@ -71,7 +71,7 @@ final class ClusterTransport: Sendable {
 
     private func deliver(_ call: ClusterCall) async throws -> CallResponse {
         let deadline = call.deadline ?? (call.waitsUntil ?? .now) + timeout
-        let patience = min(attemptTime, (deadline - .now) / 4)
+        let patience = min(attemptTime, call.patienceMax ?? attemptTime, (deadline - .now) / 4)
         let needsSlot = call.deadline == nil && call.waitsUntil == nil
         if needsSlot { try await pool.acquireSlot() }
         defer { if needsSlot { pool.releaseSlot() } }

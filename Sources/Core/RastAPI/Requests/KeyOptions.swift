@@ -125,7 +125,7 @@ extension Refusal {
         case .lockLosesLease:
             self.init(
                 409, .lockHeld,
-                "The key is a held lock or election, and must stay on its holder's lease. Nothing was "
+                "The key belongs to a lock or an election, and must keep its expiry. Nothing was "
                     + "changed. To change the value, write with ttl=keep (--keep-ttl for `rast put`, "
                     + "ignore_lease in etcd's API). To extend the lock, renew its lease. To free it, delete "
                     + "the key.")

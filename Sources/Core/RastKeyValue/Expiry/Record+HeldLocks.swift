@@ -1,4 +1,4 @@
-// Keeps the key of a held lock or election on its lease (rule 51).
+// Keeps the key of a held lock or election on its lease (rule 52).
 internal import RastJSON
 
 extension Record {
@@ -7,9 +7,11 @@ extension Record {
         withKey { matches("lock/", in: $0, at: 0) || matches("election/", in: $0, at: 0) }
     }
 
-    /// Whether it is a held lock that would no longer end with its holder's lease if it got this expiry.
+    /// Whether this expiry would take a held lock off its lease, or would let a lock or a waiter's place
+    /// block the lock permanently.
     func isLockLosingLease(to next: KeyExpiry) -> Bool {
-        lease != 0 && next != expiry && hasLockName
+        guard expiry != .none, next != expiry else { return false }
+        return next == .none ? hasLockName || leaseOfPlace != nil : lease != 0 && hasLockName
     }
 
     /// Whether a put is that of `rast lock --hold`, which lets a lock outlive its holder on purpose. It names

@@ -1,4 +1,4 @@
-// Finds the places in the queues of locks whose waiters have stopped asking (rule 51).
+// Finds the places in the queues of locks whose waiters have stopped asking (rule 52).
 internal import RaftCore
 internal import RastKeyValue
 
@@ -10,7 +10,8 @@ internal import RastKeyValue
 ///
 /// A place without a report for 4 s is *overdue*, and the leader gives its key a TTL of 6 s instead of the
 /// lease. That TTL is in the log, so leader changes do not restart it. A waiter that asks again in time
-/// attaches the key to its lease again, and keeps its position.
+/// attaches the key to its lease again, and keeps its position. If that lease ends first, the place is
+/// *abandoned*, and the leader deletes it.
 ///
 /// For example, a waiter with a lease of 10 minutes is killed after a request at 0 s. Its key gets the TTL at
 /// 4 s. The leader fails at 7 s, and is replaced at 8 s. The key expires at 11 s.
@@ -34,6 +35,7 @@ struct PlaceClock: Sendable {
     struct Review {
         /// The overdue places, and the TTL for each.
         var overdue: [(place: Record, ttlMilliseconds: UInt64)] = []
+        var abandoned: [Record] = []
         /// Whether a place has a TTL that ends within the grace period.
         var hasExpiringPlace = false
     }
@@ -66,13 +68,17 @@ struct PlaceClock: Sendable {
         if let end = place.expiry.end {
             let isNear = end.milliseconds <= store.clusterTime.milliseconds + Self.graceMilliseconds
             review.hasExpiringPlace = review.hasExpiringPlace || isNear
+            // A key that was created with its TTL has never been on a lease.
+            if isNear, place.version > 1, let lease = place.leaseOfPlace, store.lease(lease) == nil {
+                review.abandoned.append(place)
+            }
             return
         }
         let since = lastRequest(for: place) ?? now
         requests[place.revision] = since
         let silence = (max(now, since) - since).milliseconds
         guard silence + Self.graceMilliseconds >= Self.silenceMillisecondsMax,
-            let lease = store.lease(place.lease), place.key.reversed().starts(with: Self.suffix(of: lease))
+            let lease = store.lease(place.lease), place.leaseOfPlace == place.lease
         else { return }
         // A short lease ends sooner than the grace period would, unless its client still renews it.
         let isShort = lease.ttlMilliseconds < Self.silenceMillisecondsMax
@@ -83,7 +89,4 @@ struct PlaceClock: Sendable {
     private func lastRequest(for place: Record) -> Instant? {
         requests[place.revision] ?? earlierRequests[place.revision]
     }
-
-    /// The end of a place's key, in reverse. It tells a place from an application's key in the same folder.
-    private static func suffix(of lease: Lease) -> [UInt8] { "/\(lease.id)".utf8.reversed() }
 }

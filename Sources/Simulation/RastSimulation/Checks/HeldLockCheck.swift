@@ -1,4 +1,4 @@
-// Checks that no committed entry takes a held lock off its lease (rule 51).
+// Checks that no committed entry takes a held lock off its lease (rule 52).
 internal import RaftCore
 internal import RastKeyValue
 

@@ -1,4 +1,4 @@
-// Checks that a place without requests ends within 10 s, whoever owns its lease, under all faults (rule 51).
+// Checks that a place without requests ends within 10 s, whoever owns its lease, under all faults (rule 52).
 internal import RaftCore
 internal import RastKeyValue
 internal import RastReplica

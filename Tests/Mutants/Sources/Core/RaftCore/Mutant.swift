@@ -287,13 +287,13 @@ public enum Mutant: String, CaseIterable, Sendable {
     case waiterHasLongLease
     /// The write that takes a lock leaves the holder's place in the queue.
     case holderKeepsPlace
-    /// A plain put takes a held lock off its lease (rule 51).
+    /// A plain put takes a held lock off its lease (rule 52).
     case putDetachesLock
-    /// A transaction takes a held lock off its lease (rule 51).
+    /// A transaction takes a held lock off its lease (rule 52).
     case transactionDetachesLock
-    /// The leader leaves the place of a vanished waiter on its lease (rule 51).
+    /// The leader leaves the place of a vanished waiter on its lease (rule 52).
     case silentPlaceKept
-    /// The leader ignores the reports of waiters that are still asking (rule 51).
+    /// The leader ignores the reports of waiters that are still asking (rule 52).
     case placeReportIgnored
     /// A node sends the revocation of a failed `POST /lock` only once.
     case revocationNotRepeated

@@ -89,6 +89,38 @@ struct LockTests {
         }
     }
 
+    @Test("no write takes a held lock off its lease")
+    func heldKey() async throws {
+        try await withClient { client in
+            let codes = try await client.withLock("a", ttl: lastingTTL) { lock in
+                let key = lock.key
+                try await client.putKeepingTTL(key, "allowed")
+                return await [
+                    failure { try await client.put(key, "x") },
+                    failure { try await client.put(key, "x", ttl: lastingTTL) },
+                    failure { try await client.expire(key, after: lastingTTL) },
+                    failure { try await client.transaction(if: [], then: [.put(key, "x")]) },
+                ]
+            }
+            #expect(codes == Array(repeating: "lock_held", count: 4))
+        }
+    }
+
+    @Test("a waiter leaves a silent node long before a quarter of the timeout, to keep its place")
+    func silentNode() async throws {
+        let polls = Recorded<ContinuousClock.Instant>()
+        let server = try ScriptedServer { _, request in
+            if request.hasPrefix("GET ") { return .sendAndHang("") }
+            guard request.hasPrefix("POST /lock/a?") else { return .response(200, #"{"id":"7"}"#) }
+            polls.add(.now)
+            return polls.all.count == 1 ? .sendAndHang("") : .response(201, #"{"revision":9}"#)
+        }
+        try await client(of: server.url).withLock("a", ttl: lastingTTL) { _ in }
+        let times = polls.all
+        try #require(times.count > 1)
+        #expect(times[1] - times[0] < patientTimeout / 4)
+    }
+
     @Test("a name that is empty, or that is the key of another lock, is refused before any request")
     func names() async throws {
         let server = try ScriptedServer(.response(500))

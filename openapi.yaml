@@ -560,7 +560,8 @@ paths:
       summary: Roll back a key or prefix
       description: |
         Changed and deleted keys are restored, and newer keys are deleted, at one new revision. Terraform's
-        locks, and keys that have a TTL or lease or had one then, are skipped. A permanent key that was created later is
+        locks, keys that have a lease, keys that had a TTL or lease then, and newer keys with a TTL are skipped. A value that
+        was permanent is restored even if its key has since been given a TTL. A permanent key that was created later is
         deleted, even if an expiring key had its name before.
         Nothing changes after an error: `410` `compacted` if the past
         state is not known exactly, `400` `future_revision` for a future revision or time, `422` `too_many_keys` above
@@ -586,7 +587,7 @@ paths:
               schema: { $ref: '#/components/schemas/Reverted' }
               examples:
                 folder: { value: { revision: 4, restored: 1, deleted: 0, skipped: 0, skippedKeys: [] } }
-                dryRun: { value: { revision: 3, restored: 1, deleted: 0, skipped: 0, skippedKeys: [], restoredKeys: [app/a], deletedKeys: [] } }
+                dryRun: { value: { revision: 3, restored: 1, deleted: 0, skipped: 0, skippedKeys: [], restoredKeys: [app/a], deletedKeys: [], displaced: { fits: true, budget: 67108864, bytes: 0, skipped: 0 } } }
         '307': { $ref: '#/components/responses/NotLeader' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/CrossOrigin' }
@@ -604,7 +605,7 @@ paths:
       summary: Undo one or more revisions
       description: |
         The keys that these revisions changed are restored to their previous values, at one new revision. No other
-        key changes. Locks, and keys with a TTL or lease, are skipped as in a revert. The token needs `read` and `write`
+        key changes. Locks, leases and TTLs are treated as in a revert. The token needs `read` and `write`
         for the keys of these revisions.
         Nothing changes after an error: `409` `changed_since` if another revision has written one of the keys since,
         `409` `wrong_cluster`, `410` `compacted` if the change is not known
@@ -637,6 +638,42 @@ paths:
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/WriteTimeout' }
         '507': { $ref: '#/components/responses/DiskFull' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /undo/check:
+    post:
+      tags: [keys]
+      operationId: checkUndo
+      summary: Check whether a change of many keys could be undone
+      description: |
+        Tells whether the version history would keep the current values of these keys, if they were all overwritten or
+        deleted now. It changes nothing, and writes never depend on it. Only the keys that the token may read or write count.
+      parameters:
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/UndoCheck' }
+            examples:
+              folder: { value: { ranges: [{ prefix: app/ }] } }
+      responses:
+        '200':
+          description: The verdict.
+          headers: *changedHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/UndoVerdict' }
+              examples:
+                folder: { value: { revision: 4, displaced: { fits: true, budget: 67108864, bytes: 128, skipped: 0 } } }
+        '307': { $ref: '#/components/responses/NotLeader' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '403': { $ref: '#/components/responses/CrossOrigin' }
+        '413': { $ref: '#/components/responses/TooLarge' }
+        '429': { $ref: '#/components/responses/Overloaded' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/ReadTimeout' }
         default: { $ref: '#/components/responses/Problem' }
 
   /import:
@@ -2765,14 +2802,14 @@ components:
       properties:
         differences:
           type: array
-          description: The keys whose value or content type differs. `old` or `new` is omitted where the key is absent.
+          description: The keys whose value or content type differs, or that were permanent and have been given a TTL. `old` or `new` is omitted where the key is absent.
           items:
             type: object
             additionalProperties: true
             properties:
               old: { $ref: '#/components/schemas/Entry' }
               new: { $ref: '#/components/schemas/Entry' }
-        skipped: { type: array, items: { type: string }, description: 'Written keys that are locks, or have a TTL or lease. Removed ones may be omitted.' }
+        skipped: { type: array, items: { type: string }, description: 'Other written keys that are locks, or may have had a TTL or lease in one of the states. Beyond the watch history, removed ones are omitted in folders with thousands of them.' }
         unknown: { type: array, items: { type: string }, description: Written keys for which one of the states is not known. }
         gaps: { $ref: '#/components/schemas/Gaps', description: 'Ranges in which deleted keys may be missing, because all their versions were evicted.' }
         revision: { $ref: '#/components/schemas/Revision', description: 'The revision of the new state, if it is known. Send it as `to` for further pages.' }
@@ -2850,6 +2887,40 @@ components:
           type: string
           pattern: '^([0-9a-fA-F]{16}){1,2}$'
           description: The id of the cluster that has these revisions, or its first 16 digits. Any other cluster refuses.
+    UndoCheck:
+      type: object
+      description: At most 4 MiB. Keys and ranges may overlap.
+      minProperties: 1
+      additionalProperties: false
+      properties:
+        keys: { type: array, items: { $ref: '#/components/schemas/Bytes' } }
+        ranges:
+          type: array
+          items:
+            type: object
+            description: The keys that meet all of its bounds. `end` is exclusive.
+            additionalProperties: false
+            properties:
+              prefix: { $ref: '#/components/schemas/Bytes' }
+              start: { $ref: '#/components/schemas/Bytes' }
+              end: { $ref: '#/components/schemas/Bytes' }
+    UndoVerdict:
+      type: object
+      required: [revision, displaced]
+      additionalProperties: true
+      properties:
+        revision: { $ref: '#/components/schemas/Revision' }
+        displaced: { $ref: '#/components/schemas/Displaced' }
+    Displaced:
+      type: object
+      description: The values that a change would overwrite or delete. `bytes` and `skipped` require `read` on all its keys.
+      required: [fits, budget]
+      additionalProperties: true
+      properties:
+        fits: { type: boolean, description: 'Whether they fit the share of the version budget that their folders would keep. Also true if `budget` is 0.' }
+        budget: { $ref: '#/components/schemas/Count', description: The cluster's `--versions-bytes`. }
+        bytes: { $ref: '#/components/schemas/Count', description: Their size as versions. It is an estimate above the budget. }
+        skipped: { $ref: '#/components/schemas/Count', description: 'The locks and keys with a TTL or lease, which an undo would skip. It may be too low unless the values fit.' }
     WriteOrigin:
       type: object
       required: [revision]
@@ -2871,6 +2942,7 @@ components:
         skippedKeys: { type: array, items: { type: string }, description: The first 8 KiB of their names. }
         restoredKeys: { type: array, maxItems: 1000, items: { type: string }, description: Only in a dry run. }
         deletedKeys: { type: array, maxItems: 1000, items: { type: string }, description: Only in a dry run. }
+        displaced: { $ref: '#/components/schemas/Displaced', description: Only in a dry run. }
         undone: { type: array, maxItems: 10, items: { $ref: '#/components/schemas/WriteOrigin' }, description: The first revisions of an undo. }
     Written:
       type: object

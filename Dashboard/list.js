@@ -166,12 +166,15 @@ async function deleteFolder() {
   const prefix = listed.folder, total = await countKeys(prefix);
   if (!total) return;
   if (!total.keys) { announce('', `No key begins with “${prefix}”.`); return; }
+  const isUnsafe = async () => isRefused(await checkUndo({ ranges: [{ prefix }] }, 'delete --prefix'));
+  if (await isUnsafe()) return;
   const amount = `${total.isAll ? '' : 'more than '}${count(total.keys, 'key')}`;
   const steps = total.keys > listMax ? ` They are deleted in steps of ${number(listMax)}.` : '';
   const begins = total.keys === 1 ? 'begins' : 'begin';
   const undo = 'You can undo this while the cluster keeps their versions, except for keys with a TTL or lease.';
   const text = `Delete ${amount} that ${begins} with “${prefix}”?${steps} ${undo}`;
-  if (!await confirmed(text, `Delete ${amount}`, true)) return;
+  // The folder may grow while the dialog is open.
+  if (!await confirmed(text, `Delete ${amount}`, true) || await isUnsafe()) return;
   $('delete-folder').disabled = true;
   await deletePrefix(prefix);
   $('delete-folder').disabled = false;

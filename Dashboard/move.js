@@ -94,11 +94,14 @@ async function askToMove(move) {
   const { verb, from, isFolder } = move, to = typedDestination(move);
   checkNames(move, to);
   const { transaction, keys, overwritten } = await planMove(move, to);
+  const sources = verb === 'move' ? keys.map(key => from + key.slice(to.length)) : [];
+  const refusal = await checkUndo({ keys: [...sources, ...overwritten] }, verb);
   if (move !== moving || !$('move-dialog').open) return;
   if (overwritten.length && !$('move-force').checked) {
     const others = overwritten.length > 1 ? ` and ${count(overwritten.length - 1, 'more key')}` : '';
     throw Error(`This would overwrite “${overwritten[0]}”${others}. Choose another name, or allow overwriting.`);
   }
+  if (refusal) throw Error(refusal);
   $('move-dialog').close();
   const amount = count(keys.length, 'key'), added = keys.filter(key => !overwritten.includes(key));
   if (!await confirmed(`${capitalized(verb)} “${from}” to “${to}”?`, `${capitalized(verb)} ${amount}`,

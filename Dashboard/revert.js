@@ -26,6 +26,35 @@ function namedKeys(what, keys = [], total = keys.length, blocks = []) {
 const skippedKeys = body =>
   namedKeys('skipped because of a lock, TTL or lease', body.skippedKeys, body.skipped);
 
+/**
+ * Why a bulk change is refused; empty if it could be undone.
+ * @param {{fits: boolean, budget: number} | undefined} displaced the node's verdict
+ * @param {string} command the command that makes the change anyway
+ */
+function undoRefusal(displaced, command) {
+  if (!displaced || displaced.fits) return '';
+  return 'Nothing was changed, because this could not be undone: the old values exceed their folder’s share of the '
+    + `version history (${size(displaced.budget)} in total). Save them with “rast backup”, and then use `
+    + `“rast ${command}” with --yes.`;
+}
+/**
+ * Asks the node whether a change of some keys could be undone. Returns the reason for a refusal, or an empty text.
+ * @param {{keys?: string[], ranges?: {prefix: string}[]}} affected
+ * @param {string} command
+ */
+async function checkUndo(affected, command) {
+  const answer = await request('undo/check?redirect=no&timeout=30s', {
+    method: 'POST', body: JSON.stringify(affected), headers: { 'Content-Type': 'application/json' }, patience: 35000,
+  });
+  // During an upgrade, a proxy may choose a node that lacks the route.
+  return [200, 404].includes(answer.status) ? undoRefusal(answer.body?.displaced, command) : explain(answer);
+}
+/** Shows the reason for a refusal. Returns whether there is one. */
+function isRefused(reason) {
+  if (reason) conclude('bad', reason);
+  return !!reason;
+}
+
 /** Sends a revert or an undo. Returns the response's body; null after an error. */
 async function sendChange(path, fields) {
   const answer = await request(`${path}?redirect=no&timeout=30s`, {
@@ -50,7 +79,7 @@ function showChanged(head, body) {
 /** Shows a dry run, and takes the revisions back if the user agrees. The node refuses after a later write. */
 async function askToUndo(revisions, cluster) {
   const plan = await sendChange('undo', { revisions, cluster, dryRun: true });
-  if (!plan) return;
+  if (!plan || isRefused(undoRefusal(plan.displaced, 'undo'))) return;
   if (!plan.restored && !plan.deleted) { conclude('', 'There is nothing to undo.', skippedKeys(plan)); return; }
   const [first] = plan.undone, more = revisions.length > 1 ? ` and ${number(revisions.length - 1)} more` : '';
   const name = `revision ${first.revision}${more}${first.by === undefined ? '' : ` by ${first.by}`}`;
@@ -69,7 +98,11 @@ async function askToRevert(scope, to) {
     const details = await planView(plan, to);
     return !!access && confirmed(text, 'Revert', plan.deleted > 0, ...details);
   };
-  const plan = await sendRevert(scope, to, true);
+  const dryRun = async () => {
+    const plan = await sendRevert(scope, to, true);
+    return plan && !isRefused(undoRefusal(plan.displaced, 'revert')) ? plan : null;
+  };
+  const plan = await dryRun();
   if (!plan) return;
   if (!plan.restored && !plan.deleted) {
     conclude('', 'There is nothing to revert.', skippedKeys(plan));
@@ -77,7 +110,7 @@ async function askToRevert(scope, to) {
   }
   if (!await ask(plan, '')) return;
   // A revert has no condition, and the dialog may have been open for long.
-  const now = await sendRevert(scope, to, true);
+  const now = await dryRun();
   if (now && (keysOf(now) === keysOf(plan) || await ask(now, 'Keys have changed in the meantime. '))) {
     await revert(scope, to);
   }

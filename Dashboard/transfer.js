@@ -131,6 +131,10 @@ async function importFile(file) {
   const left = named('skipped because of a lease', entry => entry.isLeased);
   const same = `Unchanged: ${count(entries.length - changed.length, 'key')}.`;
   if (!changed.length) { conclude('', `There is nothing to import. ${same}`, left); return; }
+  const keys = changed.filter(entry => entry.revision).map(entry => entry.key);
+  // If one request cannot name all keys, their folder stands for them.
+  const affected = toBytes(JSON.stringify(keys)).length > batchBytesMax ? { ranges: [{ prefix }] } : { keys };
+  if (isRefused(await checkUndo(affected, 'import'))) return;
   const how = batches.length > 1 ? `${batches.length} transactions, so not atomically` : 'one transaction';
   const isAgreed = await confirmed(`Import “${file.name}” in ${how}? ${same}`,
     `Import ${count(changed.length, 'key')}`, false, named('to add', entry => entry.revision === 0),

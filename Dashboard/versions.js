@@ -40,8 +40,9 @@ async function keepVersions() {
   for (const version of found) {
     const { classList } = own.rows.get(version.revision);
     classList.toggle('is-current', version === current);
-    // Restoring the value that the key already has would change nothing.
-    classList.toggle('is-same', isSameValue(version, current));
+    // Restoring the value that the key already has would change nothing, unless it takes back a TTL.
+    const takesBackTTL = current?.ttl !== undefined && version.ttl === undefined;
+    classList.toggle('is-same', isSameValue(version, current) && !takesBackTTL);
   }
   setChildren($('version-list'), [...own.rows.values()]);
 }

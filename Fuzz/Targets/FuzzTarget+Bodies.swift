@@ -33,6 +33,9 @@ extension FuzzTarget {
                 Command.append(Undo(request.revisions), at: .zero, to: &command)
                 try expect(store.apply(command.span, index: index + 1) != .malformed, "a malformed undo")
             }
+            if let request = try? UndoCheckRequest(reading: body.span) {
+                try expect(Displacement(of: request.ranges, in: one).bytes >= 0, "a negative displacement")
+            }
             if let request = try? QuotaRequest(prefix: Array(body.prefix(9)), body: body) {
                 var command: [UInt8] = []
                 Command.appendQuota(request.prefix, bytes: request.bytes, at: .zero, to: &command)

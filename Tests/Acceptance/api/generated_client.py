@@ -150,6 +150,7 @@ def check_other_responses(client: PythonClient) -> None:
     assert call("undo", body={"revisions": [added]}, expected=[409]).code == "changed_since"
     call("undo", body={"revisions": [deleted]})
     call("revert", body={"key": "new", "to": added - 1, "dryRun": True})
+    assert call("check_undo", body={"keys": ["new"]}).displaced.fits
     call("list_keys", history=True)
     call("delete_keys", all_=True)
 

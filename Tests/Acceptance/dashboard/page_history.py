@@ -332,10 +332,14 @@ def versions(page: Page, store: Store, at: str, camera: Camera) -> None:
 
 
 def folders(page: Page, store: Store, at: str, camera: Camera) -> None:
-    """A deleted folder returns by "Undo", or from the recent changes of its parent."""
+    """A deleted folder returns by "Undo", or from the recent changes of its parent. One too large for that stays."""
     values = {f"{at}old/a": "1", f"{at}old/b/{MARKUP}": "2"}
     store.put(values)
     open_folder(page, f"{at}old/")
+    verdict = {"revision": 1, "displaced": {"fits": False, "budget": 1024}}
+    page.route("**/undo/check?*", lambda route: route.fulfill(json=verdict), times=1)
+    choose(page, "#delete-folder")
+    expect(page.locator("#done")).to_contain_text(re.compile("could not be undone.*rast backup.*--yes"))
     choose(page, "#delete-folder")
     page.click("#ask-yes")
     expect(page.locator("#done")).to_contain_text("Deleted 2 keys")

@@ -119,8 +119,13 @@ import Testing
         try play.ask(
             "listKeys", at: ["prefix": "app/", "history": ""], gives: 200, like: "history", masked: ["time"])
         for name in ["dryRun", "folder"] {
-            try play.ask("revert", with: .example("application/json", name), gives: 200, like: name)
+            try play.ask(
+                "revert", with: .example("application/json", name), gives: 200, like: name, masked: ["budget"]
+            )
         }
+        try play.ask(
+            "checkUndo", with: .example("application/json", "folder"), gives: 200, like: "folder",
+            masked: ["budget"])
         try play.ask("undo", with: .example("application/json", "change"), gives: 200, like: "change")
         try play.ask("undo", with: .example("application/json", "change"), gives: 409)
         try play.ask("deleteKey", at: ["key": "app/a", "history": ""], gives: 200)

@@ -23,8 +23,8 @@ struct HistoryRouteTests {
         let counts = #""restored":2,"deleted":1,"skipped":1,"skippedKeys":["app/t"]"#
         #expect(
             try node.ask("POST /revert", #"{"prefix":"app/","to":3,"dryRun":true}"#, as: admin).text
-                == #"{"revision":7,\#(counts),"restoredKeys":["app/a","app/b"],"deletedKeys":["app/c"]}"#
-                + "\n")
+                == #"{"revision":7,\#(counts),"restoredKeys":["app/a","app/b"],"deletedKeys":["app/c"],"#
+                + #""displaced":{"fits":true,"budget":67108864,"bytes":224,"skipped":0}}"# + "\n")
         for _ in 0..<2 {
             let response = try node.ask(
                 "POST /revert", #"{"prefix":"app/","to":3}"#, as: admin + "Idempotency-Key: k\r\n")

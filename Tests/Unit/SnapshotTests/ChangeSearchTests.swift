@@ -200,7 +200,8 @@ struct ChangeSearchTests {
                     !key.lexicographicallyPrecedes($0.first) && !$0.last.lexicographicallyPrecedes(key)
                 }
                 #expect(named.contains(key) || isExpiring || isInGap, "\(key) in round \(round)")
-                #expect(!isExpiring || !shown.contains(key))
+                let isRestorable = format >= 11 && old[key] != nil && new[key] != nil
+                #expect(!isExpiring || isRestorable || !shown.contains(key))
             }
             if limits.events == 10_000 { #expect(gaps.isEmpty && pages.allSatisfy(\.unknown.isEmpty)) }
             shownCount += shown.count

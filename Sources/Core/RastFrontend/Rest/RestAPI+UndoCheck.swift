@@ -11,7 +11,7 @@ extension RestAPI {
         let (body, token, budget) = (call.body.copied, call.caller?.token, call.service.versionBudget)
         let request = body.count <= smallCheckBytesMax ? try? UndoCheckRequest(reading: body.span) : nil
         let recordCount = request.map { Displacement.recordCount(toCheck: $0.ranges, in: store) } ?? .max
-        if recordCount >= TimeBudget.largePageEntries, call.postponeScan() { return }
+        if call.postponeQuery(reading: recordCount) { return }
         call.respondInParts(.read, bytes: body.count) { writer in
             .http(writer.parts(undoCheckOf: body, in: store, for: token, firstBudget: budget))
         }

@@ -30,7 +30,7 @@ struct HistoryRequest {
     enum Action {
         case put(hasTTL: Bool)
         /// Writes the same value each time.
-        case repeatedPut
+        case repeatedPut(hasTTL: Bool)
         case delete, purge
         /// The versions of a key, or a search among those of a prefix.
         case listVersions(Search?)
@@ -50,7 +50,7 @@ struct HistoryRequest {
     func text(value: String) -> (line: String, body: String?) {
         switch action {
         case .put(let hasTTL): return ("PUT \(path)" + (hasTTL ? "ttl=1500ms&" : ""), value)
-        case .repeatedPut: return ("PUT \(path)", "same")
+        case .repeatedPut(let hasTTL): return ("PUT \(path)" + (hasTTL ? "ttl=1500ms&" : ""), "same")
         case .delete: return ("DELETE \(path)", nil)
         case .listVersions(let search): return ("GET \(path)history&\(search?.parameters ?? "")", nil)
         case .purge: return ("DELETE \(path)history&", nil)
@@ -78,7 +78,8 @@ struct HistoryRequest {
         var past = NamedPoint(Revision(latest.rawValue - distance))
         if let known = client.knownPoint, client.random.happens(700_000) { past = known }
         switch client.random.index(200) {
-        case ..<25: self.init(.repeatedPut, VersionModel.keys[3 * client.random.index(2)])
+        case ..<20: self.init(.repeatedPut(hasTTL: false), VersionModel.keys[3 * client.random.index(2)])
+        case ..<30: self.init(.repeatedPut(hasTTL: client.random.happens(500_000)), VersionModel.expiringKey)
         case ..<70:
             self.init(.put(hasTTL: key == VersionModel.expiringKey && client.random.happens(600_000)), key)
         case ..<85: self.init(.delete, key)

@@ -409,6 +409,18 @@ public enum Mutant: String, CaseIterable, Sendable {
     case smallDisksIgnored
     /// A revert skips a new permanent key, because an expiring key had its name before (rule 40).
     case expiredNameProtectsKey
+    /// A revert skips a permanent value, because its key has since been given a TTL (rule 40).
+    case revertSkipsNewTTL
+    /// An undo skips a permanent value, because its key has since been given a TTL (rule 40).
+    case undoSkipsNewTTL
+    /// A revert or an undo leaves a TTL on a key whose value is unchanged (rule 40).
+    case sameValueKeepsTTL
+    /// A revert deletes the newer keys that have a TTL (rule 40).
+    case revertDeletesSessions
+    /// Beyond the events, a diff shows a key as absent in a state in which it had a TTL (rule 40).
+    case diffForgetsExpiredKeys
+    /// The verdict before a bulk change compares its values only with the whole budget (rule 40).
+    case verdictIgnoresShares
     /// A reader omits the first buffered version of a frequently written key (rule 40).
     case firstVersionSkipped
     /// An import takes the next revision, although its source is further (rule 41).

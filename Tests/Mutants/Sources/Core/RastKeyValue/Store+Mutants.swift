@@ -30,6 +30,12 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var searchIgnoresAuthor = false
     nonisolated(unsafe) public static var repeatedTimeInFuture = false
     nonisolated(unsafe) public static var expiredNameProtectsKey = false
+    nonisolated(unsafe) public static var revertSkipsNewTTL = false
+    nonisolated(unsafe) public static var undoSkipsNewTTL = false
+    nonisolated(unsafe) public static var sameValueKeepsTTL = false
+    nonisolated(unsafe) public static var revertDeletesSessions = false
+    nonisolated(unsafe) public static var diffForgetsExpiredKeys = false
+    nonisolated(unsafe) public static var verdictIgnoresShares = false
     nonisolated(unsafe) public static var firstVersionSkipped = false
     nonisolated(unsafe) public static var importKeepsRevision = false
     nonisolated(unsafe) public static var keptExpiryLost = false

@@ -2694,6 +2694,10 @@ components:
       additionalProperties: true
       properties:
         key: { type: string }
+        more: { type: boolean, description: 'With `from`, `to` or `by`, up to 100 versions are listed, also from the watch history. `true` if older ones match too.' }
+        unknown: { type: array, maxItems: 1, items: { type: string }, description: 'With `from`, `to` or `by`: the key, if versions from that period are gone.' }
+        gaps: { $ref: '#/components/schemas/Gaps', description: 'The same, if the key is in a range that has lost versions.' }
+        unknownThrough: { $ref: '#/components/schemas/Revision', description: 'As in a list of changes.' }
         versions:
           type: array
           description: The newest is first.
@@ -2894,6 +2898,7 @@ components:
       additionalProperties: false
       properties:
         keys: { type: array, items: { $ref: '#/components/schemas/Bytes' } }
+        undoBytes: { $ref: '#/components/schemas/Count', description: 'If the undo needs several steps: the size of the new values that it replaces before its last step, plus 114 bytes per value. They must fit too.' }
         ranges:
           type: array
           items:

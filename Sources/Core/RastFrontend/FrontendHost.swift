@@ -100,6 +100,8 @@ public enum BackgroundQueue {
     case lookups
     /// Short responses that may read the whole store.
     case scans
+    /// Large checks of whether a change could be undone.
+    case verdicts
     /// Large events.
     case events
 }

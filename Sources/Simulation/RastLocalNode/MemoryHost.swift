@@ -94,6 +94,8 @@ public final class MemoryHost: FrontendHost, Clocks {
     public var holdsScans = false {
         didSet { if !holdsScans { chunks += exchange(&heldScans, with: []) } }
     }
+    /// The queue that ``holdsScans`` stops.
+    public var heldQueue = BackgroundQueue.scans
     private var heldScans: [BackgroundChunk] = []
     /// The monotonic clock.
     public var time: UInt64 = 0
@@ -151,7 +153,7 @@ public final class MemoryHost: FrontendHost, Clocks {
         of source: any ChunkSource, for receiver: BackgroundChunk.Receiver, on queue: BackgroundQueue
     ) {
         let chunk = BackgroundChunk(bytes: source.next(), receiver: receiver)
-        if holdsScans, queue == .scans { heldScans.append(chunk) } else { chunks.append(chunk) }
+        if holdsScans, queue == heldQueue { heldScans.append(chunk) } else { chunks.append(chunk) }
     }
 
     public func release(_ source: any ChunkSource, on queue: BackgroundQueue) { source.cancel() }

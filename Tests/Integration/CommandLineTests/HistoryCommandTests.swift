@@ -165,6 +165,25 @@ extension CLI {
             #expect(!text.contains("to undo this"))
         }
 
+        @Test("an import is refused if the first step of its undo would displace what the last one needs")
+        func undoInSteps() throws {
+            let shell = try session("--versions-bytes 10000")
+            try shell.run(
+                "rast put a/K1 old; seq 100001 | sed 's/.*/K&=1/' >many.env; head many.env >few.env")
+            try shell.run("rast import many.env --prefix a/ --prune", 1, "cannot be undone", "--yes")
+            try shell.run("rast import few.env --prefix a/ --prune", 0, "to undo this")
+        }
+
+        @Test(
+            "only with --yes, an undo is sent although its dry run has timed out", arguments: ["", "--yes"])
+        func lateVerdict(option: String) throws {
+            let node = try CannedServer([(504, #"{"code":"timeout","detail":"The request timed out."}"#)])
+            defer { node.end() }
+            try ShellSession().run("rast undo 3 \(option) --timeout 1s --endpoints \(node.url)", 3)
+            let isSent = node.requests.contains { $0.contains("revisions") && !$0.contains("dryRun") }
+            #expect(isSent == (option == "--yes"))
+        }
+
         @Test("the first change after a restore gets a verdict too")
         func restoredCluster() throws {
             let (shell, port) = (try session(), try Ports.free(1)[0])

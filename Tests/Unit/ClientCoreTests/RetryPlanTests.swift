@@ -140,7 +140,10 @@ struct RetryPlanTests {
 
     @Test(
         "a node that works on a search gets no duplicate, also not by a redirect",
-        arguments: [("/kv", "prefix=a/&history"), ("/kv", "diff&from=2"), ("/kv", "at=2"), ("/undo", "")],
+        arguments: [
+            ("/kv", "prefix=a/&history"), ("/kv", "diff&from=2"), ("/kv", "at=2"), ("/undo", ""),
+            ("/undo/check", ""),
+        ],
         [1, 3])
     func slowSearch(target: (path: String, query: String), nodeCount: Int) {
         var choice = NodeChoice()

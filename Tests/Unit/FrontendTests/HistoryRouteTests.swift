@@ -208,6 +208,19 @@ struct HistoryRouteTests {
         #expect(try node.ask(search, as: admin).text.hasSuffix(end))
     }
 
+    @Test("a search of one key reads the events beyond its 10 versions, and says if versions are gone")
+    func searchOfKey() throws {
+        for number in 0..<105 { _ = try node.ask("PUT /kv/app/a", "repair \(number)", as: admin) }
+        let early = try node.ask("GET /kv/app/a?history&from=7&to=8", as: admin).text
+        #expect(early.contains(#""value":"repair 0""#) && !early.contains(#""unknown":"#))
+        let page = try node.ask("GET /kv/app/a?history&from=7", as: admin).text
+        #expect(page.matches(of: /"event":"put"/).count == 100)
+        #expect(page.contains(#"],"more":true"#))
+        _ = try node.ask("DELETE /kv/app/a?history", as: admin)
+        let purged = try node.ask("GET /kv/app/a?history&from=7&to=8", as: admin).text
+        #expect(purged.contains(#""unknown":["app/a"]"#))
+    }
+
     @Test("a version names its writer, also after the token is revoked")
     func writers() throws {
         let token = try node.createToken(

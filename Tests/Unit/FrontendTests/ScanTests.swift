@@ -2,6 +2,7 @@
 import RaftCore
 import RastFrontend
 import RastLocalNode
+import RastReplica
 import Testing
 
 @Suite("Scans")
@@ -46,9 +47,31 @@ struct ScanTests {
         #expect(try LocalClient(node).ask("GET /usage?prefix=small/").status == 200)
         #expect(try LocalClient(node).ask("GET /kv?prefix=small/&diff&from=2").status == 200)
         #expect(try LocalClient(node).ask("POST /undo", #"{"revisions":[22],"dryRun":true}"#).status == 200)
+        #expect(
+            try LocalClient(node).ask("POST /undo/check", #"{"ranges":[{"prefix":"large/"}]}"#).status == 200)
         #expect(scanners.allSatisfy { $0.pipe.written.isEmpty })
         node.host.holdsScans = false
         for client in scanners { #expect(try client.response()?.status == 200) }
+    }
+
+    @Test("a small dry run that needs a trial merge delays no small query")
+    func trialMerge() throws {
+        let node = try LocalNode.leader { $0.versionBytesMax = 500_000 }
+        for part in 0..<30 {
+            let puts = (0..<100).map { #"{"put":{"key":"large/\#(part)/\#($0)","value":"1"}}"# }
+            try LocalClient(node).ask("POST /txn", #"{"then":[\#(puts.joined(separator: ","))]}"#)
+        }
+        try LocalClient(node).ask("DELETE /kv?prefix=large/")
+        try LocalClient(node).ask("PUT /kv/small/a", String(repeating: "v", count: 300_000))
+        try LocalClient(node).ask("PUT /kv/other/a", "1")
+        node.host.heldQueue = .verdicts
+        node.host.holdsScans = true
+        let planners = (0..<3).map { _ in LocalClient(node) }
+        for client in planners { client.send("POST /revert", #"{"prefix":"small/","to":32,"dryRun":true}"#) }
+        #expect(try LocalClient(node).ask("GET /kv?prefix=other/&diff&from=32").status == 200)
+        #expect(planners.allSatisfy { $0.pipe.written.isEmpty })
+        node.host.holdsScans = false
+        for client in planners { #expect(try client.response()?.status == 200) }
     }
 
     @Test("a large read of the past is a scan, and delays no page of a list")

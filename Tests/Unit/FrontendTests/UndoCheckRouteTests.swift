@@ -29,6 +29,13 @@ struct UndoCheckRouteTests {
         #expect(try check(body, as: admin).hasSuffix(#""bytes":224,"skipped":1}}"# + "\n"))
     }
 
+    @Test("what an undo displaces itself matters only if it must restore values")
+    func undoBytes() throws {
+        #expect(
+            try check(#"{"keys":["app/a"],"undoBytes":9999999999}"#, as: admin).contains(#""fits":false"#))
+        #expect(try check(#"{"keys":["new"],"undoBytes":9999999999}"#, as: admin).contains(#""fits":true"#))
+    }
+
     @Test("a token learns nothing about keys that it may not read", arguments: ["read", "write"])
     func grants(right: String) throws {
         let token = try node.createToken(

@@ -126,6 +126,18 @@ struct ChangeSearchTests {
         #expect(search(model, from: 4, to: 9).unseen.keys.isEmpty)
     }
 
+    @Test("a search without expiring keys lists the write that ends a key's permanence", arguments: [1, 100])
+    func endedPermanence(events: Int) {
+        var model = Modelled(events: events, budget: 1 << 20)
+        model.put("flag", "off")
+        model.put(["flag", "session"], "on", .ttl(milliseconds: 60_000))
+        model.put("flag", "longer", .ttl(milliseconds: 60_000))
+        model.put("other", "1")
+        let found = ChangeSearch(in: .all, of: model.store, includesExpiring: false).latest(limit: 9).changes
+        #expect(found.map(\.moment.revision.rawValue) == [5, 3, 2])
+        #expect(found.allSatisfy { $0.putCount == 1 && $0.deletedCount == 0 })
+    }
+
     @Test("many counters become a range, and do not displace the name of another key")
     func manyLostKeys() {
         var model = Modelled(events: 1, budget: 1 << 24)

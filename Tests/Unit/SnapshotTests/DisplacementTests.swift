@@ -63,6 +63,18 @@ struct DisplacementTests {
         #expect(verdicts.count == 2)
     }
 
+    @Test(
+        "the values that the earlier steps of an undo displace count too",
+        arguments: [(0, 44, true), (0, 45, false), (60, 10, true), (60, 14, false)])
+    func steps(others: Int, undoKibibytes: Int, fits: Bool) {
+        var model = Modelled(events: 1, budget: Self.budget)
+        model.put(keys("logs/", others), Self.value)
+        model.delete(prefix: "logs/")
+        model.put(keys("shop/", 20), Self.value)
+        let folder = Modelled.folder("shop/")
+        #expect(Displacement(of: [folder], in: model.store, undoBytes: undoKibibytes << 10).fits == fits)
+    }
+
     @Test("older versions of the same folder make room")
     func ownVersions() {
         var model = Modelled(events: 1, budget: Self.budget)

@@ -72,7 +72,7 @@ struct RecentChangeTests {
         }
     }
 
-    @Test("without expiring keys, they keep the versions that such a key had before its TTL")
+    @Test("without expiring keys, they keep the writes of such a key up to the one that gave it a TTL")
     func expiring() {
         var model = Modelled(events: 1, budget: 1 << 20)
         for key in ["config", "deleted", "expired", "alive"] { model.put(key, "1") }
@@ -87,7 +87,7 @@ struct RecentChangeTests {
                 .map(\.moment.revision.rawValue)
         }
         #expect(revisions(includesExpiring: true) == [12, 11, 10, 9, 5, 4, 3, 2])
-        #expect(revisions(includesExpiring: false) == [11, 5, 4, 3, 2])
+        #expect(revisions(includesExpiring: false) == [11, 9, 7, 6, 5, 4, 3, 2])
     }
 
     /// 30,000 keys that were written one by one in no order, and then 3,000 that expire. It has one event.

@@ -108,8 +108,8 @@ struct FileImport: ParsableArguments {
         about changes: [EntryChange], with client: inout ClusterClient
     ) throws -> UndoVerdict? {
         guard changes.count > (prune ? 0 : 1) else { return nil }
-        let displaced = AffectedKeys(keys: changes.filter { $0.kind != .add }.map(\.entry.key))
-        var verdict = try UndoVerdict(about: displaced, with: &client)
+        let displaced = AffectedKeys(changes: changes, stepKeys: Transaction.rangeChangesMax)
+        var verdict = try UndoVerdict(about: displaced, isAccepted: consent.yes, with: &client)
         verdict.skippedCount += changes.count { $0.kind == .add && $0.entry.expires }
         return verdict
     }

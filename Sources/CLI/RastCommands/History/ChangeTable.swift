@@ -16,14 +16,7 @@ struct ChangeTable {
         try writeTable([["REVISION", "TIME", "BY", "PUT", "DELETED", "KEYS"]] + changes.map(Self.row))
         explain(busy: document.list("busy"))
         explainUnseen(in: document)
-        if document["more"]?.boolean == true {
-            let kept = selection.filter { "\($0.name)" != "to" }.flatMap { ["--\($0.name)", $0.value] }
-            let words = kept + ["--to", "\(oldest - 1)"] + otherWords
-            printError("for older changes: \(keys.command("history", words))")
-            if selection.isEmpty {
-                printError("to search a period without its busy folders, add --from and --to.")
-            }
-        }
+        explainNextPage(of: document, before: oldest)
         if let earliest = document["earliest"]?["revert"], let revision = earliest["revision"]?.number,
             oldest <= revision
         {
@@ -32,8 +25,18 @@ struct ChangeTable {
         }
     }
 
+    func explainNextPage(of document: JSONValue, before oldest: UInt64) {
+        guard document["more"]?.boolean == true else { return }
+        let kept = selection.filter { "\($0.name)" != "to" }.flatMap { ["--\($0.name)", $0.value] }
+        let words = kept + ["--to", "\(oldest - 1)"] + otherWords
+        printError("for older changes: \(keys.command("history", words))")
+        if selection.isEmpty {
+            printError("to search a period without its busy folders, add --from and --to.")
+        }
+    }
+
     /// Names the keys whose changes the node could not see.
-    private func explainUnseen(in document: JSONValue) {
+    func explainUnseen(in document: JSONValue) {
         let unknown = document.list("unknown").compactMap(\.bytes)
         let ranges = document.list("gaps").map { gap in
             let (first, last) = (quoted(gap["first"]?.bytes ?? []), quoted(gap["last"]?.bytes ?? []))

@@ -89,6 +89,8 @@ struct HistoryCommand: ParsableCommand {
         }
         if output == .json { return try writeOutput(response.body) }
         let document = JSONValue(response.body)
+        let words = (busy.map { [$0 ? "--busy" : "--no-busy"] } ?? []) + options.words
+        let table = ChangeTable(keys: keys, selection: selection, otherWords: words)
         if purge, let count = document?["deleted"]?.number {
             try writeLine("\(count)")
             printError(
@@ -96,15 +98,17 @@ struct HistoryCommand: ParsableCommand {
                     ? "no past versions found for \(keys.text). Check the name."
                     : "current values are kept. The nodes are now removing the old versions from their disks."
             )
-        } else if let versions = document?["versions"]?.elements {
-            if versions.isEmpty {
-                throw failed("no version of \(keys.text) matches. Only its last 10 versions are searched.")
+        } else if let document, let versions = document["versions"]?.elements {
+            guard let oldest = versions.last?["revision"]?.number else {
+                table.explainUnseen(in: document)
+                throw failed("no version of \(keys.text) matches.")
             }
             try writeTable(
                 [["REVISION", "TIME", "BY", "EVENT", "VALUE"]] + versions.map(Self.row(ofVersion:)))
+            table.explainUnseen(in: document)
+            table.explainNextPage(of: document, before: oldest)
         } else if let document, document["changes"] != nil {
-            let words = (busy.map { [$0 ? "--busy" : "--no-busy"] } ?? []) + options.words
-            try ChangeTable(keys: keys, selection: selection, otherWords: words).write(document)
+            try table.write(document)
         } else {
             throw failed("\(response.endpoint): its response is not a history.")
         }

@@ -13,6 +13,8 @@ struct UndoVerdict {
         case versionsDisabled
         /// The node is from a release that does not answer the question.
         case unanswered
+        /// The node did not answer in time, and the user has accepted any verdict.
+        case late
     }
 
     let outcome: Outcome
@@ -22,7 +24,13 @@ struct UndoVerdict {
     static let expiringKeys = "undo does not restore locks, or values with a TTL or lease."
 
     /// Reads the response to `/undo/check`, or to the dry run of a revert or an undo.
-    init(_ response: ClientResponse) {
+    /// Nil stands for a response that came too late.
+    init(_ response: ClientResponse?) {
+        guard let response else {
+            outcome = .late
+            skippedCount = 0
+            return
+        }
         let displaced = JSONValue(response.body)?["displaced"]
         skippedCount = Int(clamping: displaced?["skipped"]?.number ?? 0)
         guard let fits = displaced?["fits"]?.boolean, let budget = displaced?["budget"]?.number else {
@@ -37,9 +45,9 @@ struct UndoVerdict {
             }
     }
 
-    init(about keys: AffectedKeys, with client: inout ClusterClient) throws {
-        let response = try client.send(keys.request)
-        guard response.isSuccess || response.status == 404 else { throw refused(response) }
+    init(about keys: AffectedKeys, isAccepted: Bool, with client: inout ClusterClient) throws {
+        let response = try client.askForVerdict(keys.request, isOptional: isAccepted)
+        if let response, !response.isSuccess, response.status != 404 { throw refused(response) }
         self.init(response)
     }
 
@@ -51,6 +59,7 @@ struct UndoVerdict {
         case .tooLarge(let bytes, let budget): return "\(limited): \(Self.excess(of: bytes, over: budget))."
         case .versionsDisabled: return "\(limited): the cluster keeps no versions (--versions-bytes 0)."
         case .unanswered: return "the node is too old to tell whether this can be undone: upgrade it."
+        case .late: return "the node was too busy to tell whether this can be undone."
         }
     }
 
@@ -75,6 +84,22 @@ struct UndoVerdict {
 }
 
 extension ClusterClient {
+    /// Returns nil if the verdict is optional and the node is too busy for it.
+    fileprivate mutating func askForVerdict(
+        _ request: ClientRequest, isOptional: Bool
+    ) throws -> ClientResponse? {
+        guard isOptional else { return try send(request) }
+        do {
+            let response = try send(request)
+            return [429, 503, 504].contains(response.status) ? nil : response
+        } catch {
+            switch (error as any Error) as? ClientError {
+            case .timedOut?, .refused?: return nil
+            default: throw error
+            }
+        }
+    }
+
     /// Sends a revert or an undo after its dry run, which has the verdict. It returns the response to the dry
     /// run if that has failed, or if the user wants no more.
     ///
@@ -83,9 +108,9 @@ extension ClusterClient {
         _ request: (_ isDryRun: Bool) -> ClientRequest, isDryRun: Bool, isAccepted: Bool,
         _ options: ClientOptions
     ) throws -> (response: ClientResponse, verdict: UndoVerdict) {
-        let plan = try send(request(true))
+        let plan = try askForVerdict(request(true), isOptional: isAccepted && !isDryRun)
         let verdict = UndoVerdict(plan)
-        guard plan.isSuccess, !isDryRun else { return (plan, verdict) }
+        if let plan, !plan.isSuccess || isDryRun { return (plan, verdict) }
         try verdict.require(isAccepted: isAccepted, options)
         return (try send(request(false)), verdict)
     }

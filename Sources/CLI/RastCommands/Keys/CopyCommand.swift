@@ -95,7 +95,8 @@ struct CopyArguments: ParsableArguments {
             printError("would \(verb) \(amount). Nothing was changed.")
         }
         let moved = verb == .move ? plan.keys.map(\.from) : []
-        let verdict = try UndoVerdict(about: AffectedKeys(keys: plan.overwritten + moved), with: &client)
+        let verdict = try UndoVerdict(
+            about: AffectedKeys(keys: plan.overwritten + moved), isAccepted: consent.yes, with: &client)
         try verdict.require(isAccepted: consent.yes, isDryRun: dryRun, options)
         if dryRun { return }
         let revision = try apply(plan, with: &client)

@@ -101,7 +101,8 @@ struct DeleteCommand: ParsableCommand {
         if !dryRun { options.nameCluster(before: "deleting") }
         var client = try options.client()
         if dryRun { try showKeys(prefix, with: &client) }
-        let verdict = try UndoVerdict(about: AffectedKeys(prefixes: [prefix]), with: &client)
+        let verdict = try UndoVerdict(
+            about: AffectedKeys(prefixes: [prefix]), isAccepted: consent.yes, with: &client)
         try verdict.require(isAccepted: consent.yes, isDryRun: dryRun, options)
         if dryRun { return }
         var deleted = DeletedKeys()

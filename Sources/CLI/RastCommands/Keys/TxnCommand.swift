@@ -72,7 +72,7 @@ struct TxnCommand: ParsableCommand {
         // The node refuses an empty prefix, and explains why.
         guard Set(affected.keys).count > 1 || !affected.prefixes.isEmpty, !affected.prefixes.contains([])
         else { return nil }
-        let verdict = try UndoVerdict(about: affected, with: &client)
+        let verdict = try UndoVerdict(about: affected, isAccepted: yes, with: &client)
         try verdict.require(isAccepted: yes, options)
         return verdict
     }

@@ -6,9 +6,27 @@ internal import RastJSON
 package struct AffectedKeys {
     package var keys: [[UInt8]]
     package var prefixes: [[UInt8]]
+    /// What an undo in several steps adds to the version history before its last step.
+    package private(set) var undoBytes = 0
+
+    /// The most bytes that a version takes in addition to its key, content type and value.
+    private static let versionBytes = 114
 
     package init(keys: [[UInt8]] = [], prefixes: [[UInt8]] = []) {
         (self.keys, self.prefixes) = (keys, prefixes)
+    }
+
+    /// The keys that an import replaces. One step of its undo takes back up to `stepKeys` changes.
+    package init(changes: [EntryChange], stepKeys: Int) {
+        self.init(keys: changes.filter { $0.kind != .add }.map(\.entry.key))
+        guard changes.count > stepKeys else { return }
+        // The last step takes back the first changes, and consists of whole transactions.
+        for change in changes.dropFirst(max(0, stepKeys - EntryStore.operationsMax))
+        where change.kind != .delete && !change.entry.expires {
+            let entry = change.entry
+            undoBytes += entry.key.count + entry.value.count + (entry.contentType?.utf8.count ?? 0)
+            undoBytes += Self.versionBytes
+        }
     }
 
     /// The keys that either branch of a transaction writes. The node refuses an invalid transaction later.
@@ -36,7 +54,10 @@ package struct AffectedKeys {
     /// between them, so the node may overestimate the change, but never underestimates it.
     package func body(bytesMax: Int) -> [UInt8] {
         let folders = prefixes.map { jsonObject(["prefix": Self.blob($0)]) }
-        var text = jsonObject(["keys": jsonArray(keys.map(Self.blob)), "ranges": jsonArray(folders)])
+        let undo: [UInt8]? = undoBytes > 0 ? Array("\(undoBytes)".utf8) : nil
+        var text = jsonObject([
+            "keys": jsonArray(keys.map(Self.blob)), "ranges": jsonArray(folders), "undoBytes": undo,
+        ])
         guard text.count > bytesMax else { return text }
         let sorted = keys.sorted { $0.lexicographicallyPrecedes($1) }
         var size = 2
@@ -46,7 +67,7 @@ package struct AffectedKeys {
                 let last = sorted[min(first + size, sorted.count) - 1]
                 return jsonObject(["start": Self.blob(sorted[first]), "end": Self.blob(last + [0])])
             }
-            text = jsonObject(["ranges": jsonArray(folders + ranges)])
+            text = jsonObject(["ranges": jsonArray(folders + ranges), "undoBytes": undo])
         }
         return text
     }

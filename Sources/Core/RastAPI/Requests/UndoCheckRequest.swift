@@ -5,6 +5,8 @@ public import RastKeyValue
 /// The keys that a client is about to overwrite or delete.
 public struct UndoCheckRequest: Sendable {
     public private(set) var ranges: [KeyRange] = []
+    /// The size of the new values that an undo in several steps replaces before its last step.
+    public private(set) var undoBytes = 0
 
     /// Reads `{"keys":["a"],"ranges":[{"prefix":"app/"}]}`.
     ///
@@ -14,8 +16,13 @@ public struct UndoCheckRequest: Sendable {
         var seen = TransactionReader.SeenNames()
         try reader.begin(body)
         try reader.expectObject(body, #"{"keys":["a"],"ranges":[{"prefix":"app/"}]}"#)
-        while let name = try reader.nextName(body, of: ["keys", "ranges"], &seen) {
-            ranges += try name == 0 ? reader.keyRanges(body) : reader.ranges(body)
+        while let name = try reader.nextName(body, of: ["keys", "ranges", "undoBytes"], &seen) {
+            if name == 2 {
+                // The limit exceeds any budget, and prevents an overflow.
+                undoBytes = Int(min(try reader.number(body), 1 << 60))
+            } else {
+                ranges += try name == 0 ? reader.keyRanges(body) : reader.ranges(body)
+            }
         }
         // The scanner throws if anything follows the object.
         _ = try reader.next(body)

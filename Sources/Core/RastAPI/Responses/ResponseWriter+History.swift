@@ -5,13 +5,18 @@ public import RastKeyValue
 extension ResponseWriter {
     /// The most keys of each kind that a dry run names.
     private static let plannedKeysMax = 1_000
+    /// The most versions that a search of one key lists.
+    private static let foundVersionsMax = 100
 
-    /// `200` with those last versions of a key that match, or `404` if the key has none at all.
+    /// `200` with the last versions of a key, or `404` if it has none at all. With a filter, it searches all
+    /// known versions, and reports what may be missing.
     public func parts(
         versionsOf key: [UInt8], matching filter: ChangeFilter, in store: Store, staleness: Staleness?
     ) -> HTTPParts {
-        let all = store.lastVersions(of: key)
-        let versions = all.filter { filter.includes($0.record.moment, writers: store.writers) }
+        let isSearch = filter != ChangeFilter()
+        let all = isSearch ? store.knownVersions(of: key, countMax: .max) : store.lastVersions(of: key)
+        let found = all.filter { filter.includes($0.record.moment, writers: store.writers) }
+        let versions = Array(found.prefix(Self.foundVersionsMax))
         var body = PartedText()
         guard let newest = all.first else {
             let refusal = Refusal(404, .keyNotFound, "The key has no recorded versions.")
@@ -32,7 +37,14 @@ extension ResponseWriter {
             out.append(version.record.stamp, writers)
             out.append(literal: "}")
         }
-        body.bytes.append(literal: "]")
+        let hasMore = found.count > versions.count
+        body.bytes.append(literal: hasMore ? "],\"more\":true" : "]")
+        if isSearch {
+            let search = ChangeSearch(
+                in: KeyRange(key: key), of: store, includesExpiring: true, matching: filter)
+            let first = hasMore ? versions[versions.count - 1].record.revision : Revision(0)
+            body.bytes.append(search.unseenChanges(from: first, hiding: []))
+        }
         body.bytes.append(earliestIn: KeyRange(key: key), of: store)
         body.bytes.append(endWithRepeatedTimesOf: store)
         return parts(body) { appendHead(store.revision, staleness, to: &$0) }

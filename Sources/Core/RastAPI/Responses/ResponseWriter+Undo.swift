@@ -17,14 +17,15 @@ extension ResponseWriter {
     public func parts(
         undoCheckOf body: [UInt8], in store: Store, for token: AccessToken?, firstBudget: Int
     ) -> HTTPParts {
-        let ranges: [KeyRange]
+        let request: UndoCheckRequest
         do throws(Refusal) {
-            ranges = try UndoCheckRequest(reading: body.span).ranges
+            request = try UndoCheckRequest(reading: body.span)
         } catch {
             return HTTPParts { append(error, storeRevision: store.revision, to: &$0) }
         }
-        let displaced = Displacement(of: ranges, in: store, by: token, firstBudget: firstBudget)
-        let isReadable = ranges.allSatisfy { token?.readable.contains($0) != false }
+        let displaced = Displacement(
+            of: request.ranges, in: store, by: token, firstBudget: firstBudget, undoBytes: request.undoBytes)
+        let isReadable = request.ranges.allSatisfy { token?.readable.contains($0) != false }
         let object = JSONWriter.line { json in
             json.field("revision", store.revision.rawValue)
             json.object("displaced") { displaced.write(to: &$0, hasNumbers: isReadable) }

@@ -23,7 +23,7 @@ package struct RetryTerms: Sendable {
         self.patience = patience
     }
 
-    /// Sets ``isSearch`` for a dry run, and for a history, a diff or a past state of a range.
+    /// Sets ``isSearch`` for a dry run, an undo check, and a history, diff or past state of a range.
     ///
     /// - Parameters:
     ///   - path: the request's path.
@@ -34,7 +34,7 @@ package struct RetryTerms: Sendable {
         }
         let route = String(decoding: Array(path), as: UTF8.self)
         let readsPast = route == "/kv" && names.contains { ["history", "diff", "at"].contains($0) }
-        isSearch = !isWrite && (readsPast || route == "/undo" || route == "/revert")
+        isSearch = !isWrite && (readsPast || ["/undo", "/undo/check", "/revert"].contains(route))
     }
 }
 

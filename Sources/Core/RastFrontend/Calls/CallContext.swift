@@ -178,8 +178,9 @@ internal import RastWire
     func postponeScan() -> Bool { calls.scheduler.awaitsOthers(id, for: .scan, &calls) }
 
     /// The same for a query about the past. It is a scan only if it reads many records.
-    func postponeQuery(reading recordCount: Int) -> Bool {
-        calls.scheduler.awaitsOthers(id, for: LongWork(reading: recordCount), &calls)
+    func postponeQuery(reading recordCount: Int, verdictCount: Int = 0) -> Bool {
+        let work = LongWork(reading: recordCount, verdictCount: verdictCount)
+        return calls.scheduler.awaitsOthers(id, for: work, &calls)
     }
 
     /// Its turn, if it was not postponed.

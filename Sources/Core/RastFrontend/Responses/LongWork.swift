@@ -10,15 +10,24 @@ enum LongWork: UInt8, CaseIterable {
     case lookup
     /// A short response that may read the whole store. It delays only other scans.
     case scan
+    /// A large check of whether a change could be undone. It delays a write, so it never waits for a scan.
+    case verdict
 
-    /// The kind of a query that reads up to this many records.
-    init(reading recordCount: Int) { self = recordCount < TimeBudget.largePageEntries ? .lookup : .scan }
+    /// The kind of a query that reads up to `recordCount` records, and `verdictCount` more for a verdict.
+    init(reading recordCount: Int, verdictCount: Int) {
+        if recordCount >= TimeBudget.largePageEntries {
+            self = .scan
+        } else {
+            self = verdictCount < TimeBudget.largePageEntries ? .lookup : .verdict
+        }
+    }
 
     var queue: BackgroundQueue {
         switch self {
         case .response: .longResponses
         case .lookup: .lookups
         case .scan: .scans
+        case .verdict: .verdicts
         }
     }
 }

@@ -76,7 +76,10 @@ extension RestAPI {
         }
         let range = revert?.range ?? listing?.range ?? KeyRange(key: key)
         let recordCount = undo.map(store.recordCount(toPlan:)) ?? store.keyAndListCount(in: range)
-        if call.postponeQuery(reading: recordCount) { return }
+        // Only its plan knows the keys of an undo.
+        let written: [KeyRange] = undo != nil ? [.all] : revert != nil ? [range] : []
+        let trialCount = Displacement.trialCount(for: written, in: store)
+        if call.postponeQuery(reading: recordCount, verdictCount: trialCount) { return }
         let (seconds, turn) = (Int(call.host.clocks.wallClockMilliseconds / 1_000), call.turn)
         call.respondInParts(.read, bytes: PartedText.partBytes) { writer in
             if let undo { return .http(writer.parts(dryRunOf: undo, in: store)) }

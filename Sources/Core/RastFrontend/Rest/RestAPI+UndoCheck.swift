@@ -10,8 +10,11 @@ extension RestAPI {
     static func respondUndoCheck(in store: Store, _ call: borrowing CallContext) {
         let (body, token, budget) = (call.body.copied, call.caller?.token, call.service.versionBudget)
         let request = body.count <= smallCheckBytesMax ? try? UndoCheckRequest(reading: body.span) : nil
-        let recordCount = request.map { Displacement.recordCount(toCheck: $0.ranges, in: store) } ?? .max
-        if call.postponeQuery(reading: recordCount) { return }
+        let recordCount = request.map { request -> Int in
+            let trial = Displacement.trialCount(for: request.ranges, in: store, undoBytes: request.undoBytes)
+            return request.ranges.reduce(trial) { $0 + store.count(in: $1) }
+        }
+        if call.postponeQuery(reading: 0, verdictCount: recordCount ?? .max) { return }
         call.respondInParts(.read, bytes: body.count) { writer in
             .http(writer.parts(undoCheckOf: body, in: store, for: token, firstBudget: budget))
         }

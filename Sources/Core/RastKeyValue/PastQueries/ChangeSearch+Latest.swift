@@ -15,7 +15,7 @@ public struct RevisionChanges: Sendable {
     fileprivate init(_ revision: Revision) { moment = WriteMoment(revision) }
 
     fileprivate mutating func add(_ record: Record) {
-        if record.version > 0 { putCount += 1 } else { deletedCount += 1 }
+        if record.version > 0 || record.mark == .expiring { putCount += 1 } else { deletedCount += 1 }
         let before = keys.lastIndex { key in record.withKey { compareBytes(key.span, $0) < 0 } }
         let place = before.map { $0 + 1 } ?? 0
         guard place < Self.keysMax else { return }
@@ -104,9 +104,10 @@ extension ChangeSearch {
         return changes
     }
 
-    /// Whether a kept write is known to have changed a key that had no TTL or lease before and after it.
+    /// Whether a kept write is known to be among the changes that ``Record/revisionSize`` counts.
     private func countsTowardsSize(_ record: Record) -> Bool {
         guard record.expiry == .none, record.mark != .expired else { return false }
+        if record.mark == .expiring { return store.rules.takesBackTTLs }
         if record.version == 1 { return true }
         let entries = record.withKey { view.list(of: $0) }.entries
         guard let previous = entries.last(where: { $0.revision < record.revision }) else { return false }

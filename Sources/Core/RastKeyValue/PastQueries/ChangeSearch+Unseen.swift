@@ -60,7 +60,7 @@ extension ChangeSearch {
     /// What the search cannot see of its period from a revision on. It does not name keys in `hidden`.
     ///
     /// The author of a lost write is unknown, so the result does not depend on the filter's author.
-    func unseenChanges(from first: Revision, hiding hidden: [BusyFolder]) -> UnseenChanges {
+    public func unseenChanges(from first: Revision, hiding hidden: [BusyFolder]) -> UnseenChanges {
         var unseen = UnseenChanges()
         var first = max(first, period.first)
         let last = min(period.last, lastWithoutEvents)

@@ -32,8 +32,8 @@ public final class ChangeSearch {
     /// - Parameters:
     ///   - range: the keys.
     ///   - store: the state to search.
-    ///   - includesExpiring: false leaves out the writes that give a key a TTL or lease, and the removals of
-    ///     such keys.
+    ///   - includesExpiring: false leaves out the changes of keys with a TTL or lease, except for the write
+    ///     that gives one to a permanent key.
     ///   - filter: the period and the author.
     ///   - isCancelled: once it returns true, the search ends early, and its results must be discarded.
     public init(
@@ -105,10 +105,18 @@ public final class ChangeSearch {
         guard filter.includes(event.record.moment, writers: store.writers) else { return false }
         if includesExpiring { return true }
         switch event.kind {
-        case .put: return event.record.expiry == .none
+        case .put: return event.record.expiry == .none || endsPermanence(event)
         case .delete: return event.previous.map { $0.expiry == .none } ?? true
         case .expire: return false
         }
+    }
+
+    /// Whether a put with a TTL or lease has replaced a permanent value.
+    private func endsPermanence(_ event: Event) -> Bool {
+        if let previous = event.previous { return previous.expiry == .none }
+        guard event.record.version > 1 else { return false }
+        let entries = event.record.withKey { view.list(of: $0) }.entries
+        return entries.dropFirst().contains { $0.mark == .expiring && $0.revision == event.revision }
     }
 
     private func isReplacedRepeat(_ event: Event) -> Bool {
@@ -144,9 +152,13 @@ public final class ChangeSearch {
             moment.revision >= first && moment.revision <= last && filter.includes(moment, writers: writers)
         }
         effort += view.forEachMarkedList(from: first, at: isWanted) { list in
-            var before: VersionMark?
+            var before: VersionMark? = .deleted
             for entry in list.entries {
                 defer { before = entry.mark }
+                // The other kind of search finds this write as the current record, or names its key.
+                if !includesExpiring, entry.mark == .expiring, before == nil || before == .lost {
+                    visit(entry)
+                }
                 guard entry.mark == .deleted || entry.mark == .expired else { continue }
                 if includesExpiring || before != .expiring && entry.mark == .deleted { visit(entry) }
             }

@@ -5,11 +5,16 @@ extension Store {
     ///
     /// A write that has repeated a value is listed only while it is current, and does not count among the 10.
     public func lastVersions(of key: [UInt8]) -> [(kind: Event.Kind, record: Record)] {
+        knownVersions(of: key, countMax: VersionList.countMax)
+    }
+
+    /// The same with another limit. Only the events have more than 10 versions.
+    public func knownVersions(of key: [UInt8], countMax: Int) -> [(kind: Event.Kind, record: Record)] {
         let kept = versions.list(of: key).entries
         var found = (kept + [record(key.span)].compactMap { $0 })
             .compactMap { record in record.eventKind.map { (kind: $0, record: record) } }
         // A frequently written key has many events, but only those after its last kept values can be listed.
-        let start = found.dropLast(VersionList.countMax).last?.record.revision ?? Revision(0)
+        let start = found.dropLast(countMax).last?.record.revision ?? Revision(0)
         history.forEach(after: .end(of: start), in: KeyRange(key: key)) { event in
             if let previous = event.previous, previous.revision <= oldestReadable {
                 found.append((.put, previous))
@@ -31,7 +36,7 @@ extension Store {
             }
             return record.repeats(earlier) && !(removesExpiry && rules.takesBackTTLs)
         }
-        let different = all.indices.lazy.filter { !isRepeat($0) }.prefix(VersionList.countMax)
+        let different = all.indices.lazy.filter { !isRepeat($0) }.prefix(countMax)
         return (isRepeat(0) ? [all[0]] : []) + different.map { all[$0] }
     }
 }

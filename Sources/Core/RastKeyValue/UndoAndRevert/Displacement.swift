@@ -30,7 +30,13 @@ public struct Displacement: Equatable, Sendable {
     /// Of a change to all keys in some ranges. With a token, only the keys that it may read or write count.
     ///
     /// A new or restored store gets its budget only with its first write, so `firstBudget` must predict it.
-    public init(of ranges: [KeyRange], in store: Store, by token: AccessToken? = nil, firstBudget: Int = 0) {
+    ///
+    /// An undo in several steps displaces new values while its last step still needs the old ones. These
+    /// `undoBytes` are assumed to enter the same folders, and so take their proportion of each share.
+    public init(
+        of ranges: [KeyRange], in store: Store, by token: AccessToken? = nil, firstBudget: Int = 0,
+        undoBytes: Int = 0
+    ) {
         budget = store.versions.summary?.bytesMax ?? firstBudget
         var keys = KeyCoverage(ranges)
         if let token { keys = keys.intersection(KeyCoverage(token.readable.ranges + token.writable.ranges)) }
@@ -44,14 +50,15 @@ public struct Displacement: Equatable, Sendable {
                     bytes += record.charge + VersionCharge.version
                     if budget > 0 { values.append(record) }
                 }
-                fits = budget == 0 || bytes <= budget
+                fits = budget == 0 || bytes == 0 || bytes + undoBytes <= budget
                 return fits
             }
         }
         if !fits {
             bytes = keys.ranges.reduce(-expiringBytes) { $0 + store.tree.countedBytes(in: $1) }
-        } else if Self.needsTrial(bytes, in: store) {
-            fits = store.versions.runs.wouldKeep(values, at: WriteMoment(store.revision.next), within: budget)
+        } else if bytes > 0, Self.needsTrial(bytes + undoBytes, in: store) {
+            let room = Int(Double(bytes) / Double(bytes + undoBytes) * Double(budget))
+            fits = store.versions.runs.wouldKeep(values, at: WriteMoment(store.revision.next), within: room)
         }
     }
 
@@ -60,12 +67,10 @@ public struct Displacement: Equatable, Sendable {
         self.init(of: (plan.restored + plan.deleted).map { KeyRange(key: $0.key) }, in: store)
     }
 
-    /// The most records that the check of some ranges reads. O(log n) per range.
-    public static func recordCount(toCheck ranges: [KeyRange], in store: Store) -> Int {
-        let bytes = ranges.reduce(0) { $0 + store.tree.countedBytes(in: $1) }
-        return ranges.reduce(needsTrial(bytes, in: store) ? store.versions.runs.count : 0) {
-            $0 + store.count(in: $1)
-        }
+    /// The most versions that the trial merge for a change within some ranges reads. O(log n) per range.
+    public static func trialCount(for ranges: [KeyRange], in store: Store, undoBytes: Int = 0) -> Int {
+        let bytes = ranges.reduce(undoBytes) { $0 + store.tree.countedBytes(in: $1) }
+        return needsTrial(bytes, in: store) ? store.versions.runs.count : 0
     }
 
     private static func needsTrial(_ bytes: Int, in store: Store) -> Bool {

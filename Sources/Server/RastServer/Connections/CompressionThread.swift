@@ -90,6 +90,8 @@ struct Compression: Sendable {
     private let scans: CompressionThread
     /// Separate, so that small queries about the past wait neither for scans nor for large responses.
     private let lookups: CompressionThread
+    /// Separate, so that the check before a bulk change neither waits for scans nor delays lookups.
+    private let verdicts: CompressionThread
     /// Separate, so that no list waits for a backup's chunk.
     private let backups: CompressionThread
     /// Encodes large events. Separate, so that watchers do not wait for large responses.
@@ -101,6 +103,7 @@ struct Compression: Sendable {
         longResponses = ioThreads == 0 ? responses : try CompressionThread(named: "long", niceness: 5)
         scans = try CompressionThread(named: "scans", niceness: 5)
         lookups = try CompressionThread(named: "lookups", niceness: 0)
+        verdicts = try CompressionThread(named: "verdicts", niceness: 5)
         backups = try CompressionThread(named: "backup", niceness: 10, throttledBy: log)
     }
 
@@ -110,6 +113,7 @@ struct Compression: Sendable {
         case .longResponses: longResponses
         case .lookups: lookups
         case .scans: scans
+        case .verdicts: verdicts
         case .backups: backups
         case .events: events
         }

@@ -141,7 +141,8 @@ struct PastQueryCheck {
         if random.happens(500_000) { filter.writer = drawChange()?.writer.map { Array($0.utf8) } }
         let check = SearchCheck(
             prefix: prefix, filter: filter, includesExpiring: random.happens(600_000), model: model,
-            revision: store.revision, eventsFloor: store.history.floor)
+            revision: store.revision, eventsFloor: store.history.floor,
+            previousFloor: max(store.oldestReadable, store.history.floor))
         let search = ChangeSearch(
             in: range, of: store, includesExpiring: check.includesExpiring, matching: filter)
         return check.problem(of: SearchCheck.Page(search.latest(limit: 1 + random.index(20))))

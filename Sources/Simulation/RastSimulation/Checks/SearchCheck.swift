@@ -54,6 +54,8 @@ struct SearchCheck {
     let revision: Revision
     /// That store had all events after this revision.
     let eventsFloor: Revision
+    /// The events after this revision had their previous records.
+    var previousFloor = Revision.largest
 
     private var keys: [String] { VersionModel.keys(in: prefix) }
 
@@ -92,7 +94,9 @@ struct SearchCheck {
                 let place = page.changes.firstIndex { $0.revision == change.revision }
                 if let place, page.changes[place].keys.contains(key) { continue }
                 let previous = model.record(of: key, at: Revision(change.revision.rawValue - 1))
-                guard includesExpiring || (change.record ?? previous)?.hasExpiry != true else { continue }
+                let endsPermanence = previous?.hasExpiry == false && change.revision > previousFloor
+                guard includesExpiring || endsPermanence || (change.record ?? previous)?.hasExpiry != true
+                else { continue }
                 if change.revision > eventsFloor || isPresent && change.revision == current?.revision {
                     return "omits the known change of \(key) at \(change.revision)"
                 }

@@ -393,6 +393,16 @@ public enum Mutant: String, CaseIterable, Sendable {
     case diffOmitsDeletedKeys
     /// A search of the history ignores its author if it has a period too (rule 40).
     case searchIgnoresAuthor
+    /// A search reads only the versions, also where the watch history reaches (rule 40).
+    case searchIgnoresEvents
+    /// A search does not name the keys whose versions from its period are gone (rule 40).
+    case searchHidesLostKeys
+    /// A search does not name the removed keys of which only a gap is left (rule 40).
+    case searchHidesGaps
+    /// A search shows a revision without the number of its keys that have lost their versions (rule 40).
+    case searchShrinksChange
+    /// A search takes the oldest kept version of a key for its creation (rule 40).
+    case searchTrustsFirstVersion
     /// A listed time is refused as a future one after a clock went back (rule 40).
     case repeatedTimeInFuture
     /// The leader's own budget of versions applies to all members (rule 40).

@@ -28,6 +28,11 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var diffHidesGaps = false
     nonisolated(unsafe) public static var diffOmitsDeletedKeys = false
     nonisolated(unsafe) public static var searchIgnoresAuthor = false
+    nonisolated(unsafe) public static var searchIgnoresEvents = false
+    nonisolated(unsafe) public static var searchHidesLostKeys = false
+    nonisolated(unsafe) public static var searchHidesGaps = false
+    nonisolated(unsafe) public static var searchShrinksChange = false
+    nonisolated(unsafe) public static var searchTrustsFirstVersion = false
     nonisolated(unsafe) public static var repeatedTimeInFuture = false
     nonisolated(unsafe) public static var expiredNameProtectsKey = false
     nonisolated(unsafe) public static var revertSkipsNewTTL = false

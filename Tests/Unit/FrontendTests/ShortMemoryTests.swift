@@ -6,6 +6,7 @@ import RastLocalNode
 import RastReplica
 import RastService
 import RastSnapshot
+import TestSupport
 import Testing
 
 private final class MemoryFile: SpoolFile {
@@ -75,6 +76,26 @@ struct ShortMemoryTests {
         let store = try decoder.finish().store
         #expect(store.count == Self.keyCount)
         #expect(store.record(Array("k59".utf8).span)?.value == Array(Self.value("a").utf8))
+    }
+
+    @Test("a slow backup keeps its connection when other clients need the memory for connections")
+    func crowded() throws {
+        var settings = FrontendSettings(node: NodeID(1))
+        settings.connectionBytesMax = 4 << 20
+        let node = try LocalNode.leader(settings)
+        var random = SplitMix64(seed: 1)
+        let noise = (0..<60_000).map { _ in String(random.next(), radix: 16) }.joined()
+        try LocalClient(node).ask("PUT /kv/large", noise)
+        let reader = LocalClient(node, capacity: 100)
+        reader.send("GET /backup")
+        let others = (0..<8).map { _ in LocalClient(node, capacity: 100) }
+        for other in others {
+            other.send("GET /kv/large")
+            node.wait(for: .milliseconds(2_500))
+        }
+        #expect(others.contains { $0.pipe.hasNodeEnded })
+        reader.pipe.capacity = .max
+        #expect(try reader.response()?.status == 200)
     }
 
     @Test("a backup whose file cannot be read ends without the end of its response")

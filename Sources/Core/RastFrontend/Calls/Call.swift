@@ -113,6 +113,9 @@ struct Call: ~Copyable {
         return isDuplex && stream?.body.isEmpty == false ? stream?.pendingSince : nil
     }
 
+    /// A backup is not closed for its memory, however slow its client is. There are few, with one chunk each.
+    var isSendingBackup: Bool { phase.background?.isBackup == true }
+
     /// The memory that it holds: a large request, and responses that the client does not read.
     var bytesHeld: Int {
         let unsent = sink.buffer.bytesHeld

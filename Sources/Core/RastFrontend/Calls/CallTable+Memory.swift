@@ -189,6 +189,7 @@ extension CallTable {
     /// Whether a blocked call must end at once, because all together are far beyond the limit.
     func mustBeCutOff(_ id: CallID) -> Bool {
         memory.bytesHeld > shares.cutOffBytes && calls[id].memory.bytesCounted > 0 && !calls[id].sender.isPeer
+            && !calls[id].isSendingBackup
     }
 
     /// Whether a call may hold `count` further bytes. Slow calls lose their buffers for it if need be.
@@ -378,7 +379,7 @@ extension CallTable {
     private mutating func closeSlow(except one: SlotToken?, downTo bytesMax: Int) {
         var slow: [(isWatcher: Bool, since: UInt64, id: SlotToken, connection: HTTP2Connection?)] = []
         var stalledBytes = 0
-        for id in ids where id != one {
+        for id in ids where id != one && !calls[id].isSendingBackup {
             guard calls[id].memory.bytesCounted > 0 || !calls[id].sink.largePortions.isEmpty,
                 let since = calls[id].stalledSince
             else { continue }
@@ -396,7 +397,8 @@ extension CallTable {
         // A stream would end with its connection.
         let own = one.flatMap { isOpen($0) ? calls[$0].stream?.connection.name : $0 }
         for connection in multiplexed.all where connection.name != own && connection.bytesCounted > 0 {
-            guard let since = connection.sink.blockedSince, since + FrontendTimes.slowClient <= now
+            guard let since = connection.sink.blockedSince, since + FrontendTimes.slowClient <= now,
+                !connection.streams.contains(where: { $0.map { calls[$0].isSendingBackup } ?? false })
             else { continue }
             slow.append((false, since, connection.name, connection))
         }

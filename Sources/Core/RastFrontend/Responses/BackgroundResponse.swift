@@ -47,6 +47,8 @@ final class BackgroundResponse {
         self.bytesHeld = bytesHeld
     }
 
+    var isBackup: Bool { if case .backup = kind { true } else { false } }
+
     func bytesHeld(besideUnsent unsent: Int) -> Int { bytesHeld + max(0, reservedBytes - unsent) }
 
     /// Makes this the response of a call.

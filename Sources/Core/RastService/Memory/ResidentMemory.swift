@@ -8,10 +8,10 @@ internal import RastReplica
 public struct ResidentMemory: Sendable {
     /// The resident memory that no file backs, at the last measurement.
     public private(set) var bytes = 0
-    /// From 13/16 of the limit on, the node warns, and its host tries to return memory to the kernel.
+    /// From 13/16 of the limit on, the node warns, copies of the store get only their minimum, and the host
+    /// tries to return memory to the kernel.
     public private(set) var isHigh = false
-    /// From 7/8 on, the store may not grow, and its copies get their minimum. The kernel and the pages of the
-    /// program need most of the rest.
+    /// From 7/8 on, the store may not grow. The kernel and the pages of the program need most of the rest.
     public private(set) var isCritical = false
 
     /// A state ends only 1/64 of the limit below its beginning.

@@ -41,7 +41,7 @@ extension Service {
 
     /// The memory that is not planned for anything else, while the process really has it.
     private var spareDataBytes: Int {
-        let isTaken = resident.isCritical || replica.isStoreReleased
+        let isTaken = resident.isHigh || replica.isStoreReleased
         return isTaken ? 0 : max(0, settings.memory.dataBytes - usedDataBytes)
     }
 

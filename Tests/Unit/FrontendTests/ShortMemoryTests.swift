@@ -50,13 +50,15 @@ struct ShortMemoryTests {
     private func overwriteAll() throws {
         for number in 0..<Self.keyCount {
             writer.send("PUT /kv/k\(number)", Self.value("b"))
-            for _ in 0..<100 where node.service.replica.waitsForMemory {
+            for _ in 0..<100 where isWaiting {
                 _ = node.spooledBackups.last?.spoolNext { file }
                 node.settle()
             }
             #expect(try writer.response()?.status == 200)
         }
     }
+
+    private var isWaiting: Bool { node.service.replica.waitsForMemory || node.service.hasQueuedWrites }
 
     private func beginBackup() -> LocalClient {
         let reader = LocalClient(node, capacity: 100)
@@ -123,13 +125,14 @@ struct ShortMemoryTests {
     func hung() throws {
         let reader = beginBackup()
         var number = 0
-        while !node.service.replica.waitsForMemory, number < Self.keyCount {
+        while !isWaiting, number < Self.keyCount {
             _ = try writer.response()
             writer.send("PUT /kv/k\(number)", Self.value("b"))
             number += 1
         }
         #expect(number < 15, "the copy holds more than its room")
         #expect(try writer.response() == nil)
+        #expect(try LocalClient(node).ask("PUT /kv/small", "1").status == 201, "a small write passes")
         node.wait(for: .milliseconds(3_500))
         #expect(try writer.response()?.status == 200)
         reader.pipe.capacity = .max
@@ -143,8 +146,9 @@ struct ShortMemoryTests {
         let reader = beginBackup()
         for number in 0..<Self.keyCount where !node.service.replica.waitsForMemory {
             _ = try writer.response()
-            writer.send("PUT /kv/k\(number)", Self.value("b"))
+            writer.send("PUT /kv/k\(number)", "small")
         }
+        #expect(node.service.replica.waitsForMemory)
         let holder = LocalClient(node)
         holder.send("POST /leases/7/keepalive")
         node.wait(for: .milliseconds(3_200))

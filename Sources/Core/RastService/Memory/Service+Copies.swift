@@ -27,11 +27,14 @@ struct CopyRecord {
     fileprivate var isLoadDue = false
 
     /// Whether entries or a snapshot may be waiting for another thread, which does not wake the loop.
-    var isPolling: Bool { isLoadDue || encodings.contains { $0.isHurried } }
+    var isPolling: Bool { isLoadDue || isHurried }
+    fileprivate var isHurried: Bool { encodings.contains { $0.isHurried } }
 
     static let pollInterval = Interval.milliseconds(2)
     /// A longer gap between two reviews was a pause of the whole process, and not of an encoder.
     fileprivate static let reviewGapMax = Interval.milliseconds(100)
+    /// Fewer bytes in flight would leave disks and links idle.
+    fileprivate static let inFlightBytesMin = Replica.Options.defaultUnsyncedBytesMax
     /// A row of a snapshot takes at most this many times its length in memory.
     fileprivate static let memoryPerFileByte = 3
 }
@@ -47,6 +50,17 @@ extension Service {
 
     /// The memory that copies of the store may keep alive.
     public var copyRoomBytes: Int { max(spareDataBytes, settings.memory.copyBytesMin) }
+
+    /// The bytes of further writes that a leader may propose. An entry that waits for memory holds up all
+    /// later writes and reads, so those in flight must fit, also if a snapshot begins now.
+    var affordableWriteBytes: Int {
+        guard replica.raft.leadership != nil else { return .max }
+        let inFlight = replica.backlog.writeBytes
+        if copies.isHurried, pins.paced.bytesMax > copyRoomBytes {
+            return replica.progress.memoryLeft - inFlight
+        }
+        return inFlight == 0 ? .max : max(copyRoomBytes / 2, CopyRecord.inFlightBytesMin) - inFlight
+    }
 
     // Holders ---------------------------------------------------------------------------------------------
 
@@ -106,7 +120,7 @@ extension Service {
     /// Removes the encodings that have ended or stalled.
     @inline(never)
     private mutating func reviewEncodings() {
-        let isWaiting = replica.waitsForMemory || copies.isLoadDue
+        let isWaiting = replica.waitsForMemory || queue.waitsForMemory || copies.isLoadDue
         let waited =
             isWaiting ? min(now - copies.reviewedAt, CopyRecord.reviewGapMax) : Interval(nanoseconds: 0)
         for var encoding in exchange(&copies.encodings, with: []) {
@@ -134,7 +148,10 @@ extension Service {
         let room = copyRoomBytes
         let (held, heldMax) = pins.paced
         let free = room - held
-        if copies.isLoadDue || heldMax > room && held > room / 3 { hurryEncodings(freeBytes: free) }
+        let inFlight = replica.backlog.writeBytes
+        if copies.isLoadDue || heldMax > room && held + inFlight > room / 3 {
+            hurryEncodings(freeBytes: free - inFlight)
+        }
         guard heldMax > room else { return max(free, room / 2) }
         return free - (copies.encodings.map(\.reserveBytes).max() ?? 0)
     }

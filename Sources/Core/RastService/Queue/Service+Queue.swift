@@ -13,6 +13,8 @@ struct AdmissionQueue: ~Copyable {
     /// All flights and waiting writes are for this leadership.
     fileprivate var leadership: (term: Term, leader: NodeID?) = (.zero, nil)
     fileprivate var nextReview = Instant(nanoseconds: 0)
+    /// The cost that the memory allows. Larger writes wait here, where small ones and reads can pass them.
+    fileprivate var affordableCost = Int.max
     /// The number of writes that had to wait.
     fileprivate(set) var delayedCount: UInt64 = 0
 
@@ -27,9 +29,10 @@ struct AdmissionQueue: ~Copyable {
     fileprivate var isDue: Bool { waiting.nextCost.map { admits($0) } ?? false }
     var hasWork: Bool { isDue || pause.isDue }
     var wakeAt: Instant? { pause.endsAt }
+    var waitsForMemory: Bool { waiting.nextCost.map { $0 > affordableCost } ?? false }
 
     fileprivate func admits(_ cost: Int) -> Bool {
-        pause.isActive ? window.isExpress(cost) : window.admits(cost)
+        pause.isActive || cost > affordableCost ? window.isExpress(cost) : window.admits(cost)
     }
 }
 
@@ -75,6 +78,7 @@ extension Service {
         execute(admitted: consume request)
         if replica.raft.log.lastIndex >= index {
             queue.proposed.append((index, queue.window.begin(cost, at: now)))
+            queue.affordableCost &-= cost
             shares.keep(claims, until: index)
         } else if forwards.lastNumber > number {
             forwards.attachToLast(queue.window.begin(cost, at: now))
@@ -98,6 +102,7 @@ extension Service {
         }
         queue.window.isNarrowed = replica.hasOverrunFollower
         queue.pause.advance(to: now)
+        queue.affordableCost = affordableWriteBytes
         if hasQueuedWrites { serveQueue() }
         bulk.endWritesInFlight(through: replica.applied)
     }

@@ -118,7 +118,8 @@ extension CLI {
             try shell.run("typed 'echo >>' k", 0, "unchanged")
             try shell.run("typed false k", 1, "nothing was stored")
             #expect(try shell.run("ls tmp").isEmpty)
-            try shell.run("typed 'rast put k other; echo mine >' k", 1, "while you were editing", "kept in")
+            try shell.run(
+                "typed 'rast put k other --keep-ttl; echo mine >' k", 1, "while you were editing", "kept in")
             #expect(try shell.run("rast get k; cat tmp/*/k") == "othermine\n")
         }
     }

@@ -109,7 +109,9 @@ extension Failures {
                 // With a secret, a node would not need a certificate for a member's host.
                 let files = try cluster.secure()
                 cluster.options = files.tlsFlags + files.peerFlags + files.clientFlags
-                try cluster.start(1, only: ["--peers", "1=\(cluster[1].url)", "--auto-join"])
+                // With tokens, the first node admits only certificates with the names that it was given.
+                let names = ["--peer-allow-name", "127.0.0.1"]
+                try cluster.start(1, only: ["--peers", "1=\(cluster[1].url)", "--auto-join"] + names)
                 try cluster.store(1, "a")
                 for id in 2...3 { try start(id, in: cluster) }
                 try cluster.expectMembers("1 2 3", at: 1)

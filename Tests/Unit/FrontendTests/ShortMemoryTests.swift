@@ -142,7 +142,8 @@ struct ShortMemoryTests {
 
     @Test("a lease does not expire while its keepalive waits behind entries that wait for memory")
     func keepalive() throws {
-        try writer.ask("POST /leases", #"{"ttl":"2s","id":"7"}"#)
+        try writer.ask("POST /leases", #"{"ttl":"4s","id":"7"}"#)
+        node.wait(for: .milliseconds(2_000))
         let reader = beginBackup()
         for number in 0..<Self.keyCount where !node.service.replica.waitsForMemory {
             _ = try writer.response()

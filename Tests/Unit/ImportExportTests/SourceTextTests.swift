@@ -294,6 +294,7 @@ struct SourceTextTests {
             #expect(try entries(writer.text) == [entry])
             entry.key += bytes([[0], [0xFF]])
             (entry.value, entry.contentType, entry.ttl) = (bytes([[0], [0xFF]]), "a/b", 5)
+            entry.statesExpiry = true
             #expect(try entries(entry.exported) == [entry])
         }
     }

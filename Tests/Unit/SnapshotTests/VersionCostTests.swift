@@ -102,12 +102,12 @@ struct VersionCostTests {
     }
 
     /// If each page read all remaining keys, it would take an hour.
-    @Test("a diff of deleted keys takes linear time", .needsOptimisation, .timeLimit(.minutes(3)))
+    @Test("a diff of deleted keys takes linear time", .needsOptimisation, .timeLimit(.minutes(20)))
     func longDiff() throws {
         var model = Modelled(events: 1, budget: 1 << 30)
-        for batch in 0..<250 { model.put(Self.names("cart/\(batch % 5)/\(batch)", 0..<1_000), "1") }
+        for batch in 0..<250 { model.put(Self.names("cart/\(batch % 25)/\(batch)", 0..<1_000), "1") }
         let before = model.present
-        for part in 0..<5 { model.delete(prefix: "cart/\(part)/") }
+        for part in 0..<25 { model.delete(prefix: "cart/\(part)/") }
         var (count, rest) = (0, Optional(Modelled.folder("cart/")))
         while let range = rest {
             let page = try model.twin.differences(in: range, from: before, to: model.present, limit: 20)

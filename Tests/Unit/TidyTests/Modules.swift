@@ -35,6 +35,8 @@ struct Module: Equatable {
         "RastCollections": ["Synchronization"],
         // The lock of a merge, whose result is the same on any thread.
         "RastKeyValue": ["Synchronization"],
+        // The lock of an encoder that the service can cancel.
+        "RastSnapshot": ["Synchronization"],
     ]
 }
 

@@ -36,7 +36,7 @@ public struct UndoCheck: Sendable {
 
     public private(set) var refusal: UndoRefusal?
     private let revisions: [Revision]
-    private let undone: Set<Revision>
+    private let undoneRevisions: Set<Revision>
     private var limits: UndoGuard
     private var next: Cursor? = .events(place: 0, after: nil)
     /// The number of records that the current step may still read.
@@ -46,7 +46,7 @@ public struct UndoCheck: Sendable {
     private static let scansPerChange = 8
 
     public init(_ undo: Undo) {
-        (revisions, undone, limits) = (undo.revisions, Set(undo.revisions), UndoGuard(undo))
+        (revisions, undoneRevisions, limits) = (undo.revisions, Set(undo.revisions), UndoGuard(undo))
     }
 
     public var isComplete: Bool { next == nil || refusal != nil }
@@ -125,7 +125,8 @@ public struct UndoCheck: Sendable {
     }
 
     private func isUndone(_ revision: Revision) -> Bool {
-        revision >= revisions[0] && revision <= revisions[revisions.count - 1] && undone.contains(revision)
+        revision >= revisions[0] && revision <= revisions[revisions.count - 1]
+            && undoneRevisions.contains(revision)
     }
 
     private mutating func read(_ version: KeptVersion) {

@@ -12,14 +12,19 @@ struct PausedEntries: Sendable {
 extension Replica {
     /// The moment up to which deadlines of leases are over. It lags behind while entries wait for memory.
     mutating func leaseTime() -> Instant {
-        if !hasUnappliedEntries { leading.pausedEntries = nil }
-        guard waitsForMemory || leading.pausedEntries != nil else { return now }
-        var paused =
-            leading.pausedEntries ?? PausedEntries(sample: (progress.committed, now), countedUntil: now)
-        if applied >= paused.sample.committed {
-            paused = PausedEntries(sample: (progress.committed, now), countedUntil: paused.sample.at)
+        guard let paused = leading.pausedEntries else {
+            if waitsForMemory {
+                leading.pausedEntries = PausedEntries(sample: (progress.committed, now), countedUntil: now)
+            }
+            return now
         }
-        leading.pausedEntries = paused
+        if !hasUnappliedEntries {
+            leading.pausedEntries = nil
+        } else if applied >= paused.sample.committed {
+            leading.pausedEntries = PausedEntries(
+                sample: (progress.committed, now), countedUntil: paused.sample.at)
+        }
+        // The keepalives that these entries have released are counted only at the end of this iteration.
         return paused.countedUntil
     }
 }

@@ -17,7 +17,7 @@ internal import RastKeyValue
 /// 4 s. The leader fails at 7 s, and is replaced at 8 s. The key expires at 11 s.
 struct PlaceClock: Sendable {
     /// By the revision of a place's key. A round drops the entries of keys that have changed or are gone.
-    private var requests: [Revision: Instant] = [:]
+    private var latestRequests: [Revision: Instant] = [:]
     private var earlierRequests: [Revision: Instant] = [:]
     /// The keys that the present round has still to visit.
     private var remaining: [KeyRange] = []
@@ -41,12 +41,14 @@ struct PlaceClock: Sendable {
     }
 
     mutating func noteRequest(for place: Record, at arrival: Instant) {
-        requests[place.revision] = max(lastRequest(for: place) ?? arrival, arrival)
+        latestRequests[place.revision] = max(lastRequest(for: place) ?? arrival, arrival)
     }
 
     /// Continues the present round through the queues, or begins the next one.
     mutating func review(_ store: Store, at now: Instant) -> Review {
-        if remaining.isEmpty { (earlierRequests, requests, remaining) = (requests, [:], Self.queues) }
+        if remaining.isEmpty {
+            (earlierRequests, latestRequests, remaining) = (latestRequests, [:], Self.queues)
+        }
         var review = Review()
         var visits = Self.visitsMax
         while visits > 0, let range = remaining.popLast() {
@@ -75,7 +77,7 @@ struct PlaceClock: Sendable {
             return
         }
         let since = lastRequest(for: place) ?? now
-        requests[place.revision] = since
+        latestRequests[place.revision] = since
         let silence = (max(now, since) - since).milliseconds
         guard silence + Self.graceMilliseconds >= Self.silenceMillisecondsMax,
             let lease = store.lease(place.lease), place.leaseOfPlace == place.lease
@@ -87,6 +89,6 @@ struct PlaceClock: Sendable {
     }
 
     private func lastRequest(for place: Record) -> Instant? {
-        requests[place.revision] ?? earlierRequests[place.revision]
+        latestRequests[place.revision] ?? earlierRequests[place.revision]
     }
 }

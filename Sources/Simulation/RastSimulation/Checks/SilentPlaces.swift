@@ -23,7 +23,7 @@ struct SilentPlaces {
     private var silences: [Revision: Silence] = [:]
 
     /// Takes the places in the leader's store, `interval` ns after the last call.
-    mutating func check(_ places: [Record], at leader: Machine, after interval: UInt64) throws(Violation) {
+    mutating func check(_ records: [Record], at leader: Machine, after interval: UInt64) throws(Violation) {
         guard let process = leader.process, process.replica.store.rules.endsSilentPlaces else { return }
         let (term, progress, hasBegun) = process.leaderProgress
         var passed: UInt64 = 0
@@ -35,7 +35,7 @@ struct SilentPlaces {
         let earlier = last?.term == term ? silences : [:]
         (last, silences) = ((term, progress), [:])
         let store = process.replica.store
-        for place in places {
+        for place in records {
             let name = String(decoding: place.key, as: UTF8.self)
             let latestEnd = store.clusterTime.milliseconds + Self.ttlMillisecondsMax
             guard place.expiry.end?.milliseconds ?? 0 <= latestEnd else {

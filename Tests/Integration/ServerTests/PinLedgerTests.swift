@@ -95,7 +95,8 @@ private struct PinnedStore {
         old.put(0..<5)
         #expect(old.held() == [5, 0])
         skipping.put(0..<5, updates: false)
-        #expect(skipping.held()[0] >= 5)
+        // The history still has two of the five replaced values.
+        #expect(skipping.held() == [3, 0])
         withExtendedLifetime(pins) {}
     }
 

@@ -84,7 +84,7 @@ final class GoClient {
         channels.forEach(checkPing)
         if watches.channel == nil, let channel = pick() { watches.open(on: channel) }
         if random.happens(150_000), let channel = pick() { put(checker.beginWrite(), on: channel) }
-        if random.happens(30_000), let channel = pick() { purge(on: channel) }
+        if random.happens(30_000), world.allowsPurges, let channel = pick() { purge(on: channel) }
         if keepAlives == nil, random.happens(30_000), let channel = pick() { keepAlive(on: channel) }
         channels.forEach(flush)
     }

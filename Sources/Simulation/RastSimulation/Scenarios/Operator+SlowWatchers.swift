@@ -62,14 +62,21 @@ private final class SlowWatch {
     }
 }
 
+extension Machine {
+    fileprivate var purgeCount: Int? { process?.service.state.purgeCount }
+}
+
 extension Operator {
     private static let burstKeys = 60
     private static let burstRounds = 8
 
     /// Watchers that keep reading get all events of a burst that is ten times as long as the history.
+    ///
+    /// A purge ends the retention, so the watches may then end with an error. In that case the check runs
+    /// again without purges.
     func checkSlowWatchers() {
         let machine = anyMember()
-        let snapshotCount = machine.snapshotCount
+        let (snapshotCount, purgeCount) = (machine.snapshotCount, machine.purgeCount)
         let pipe = checker.open("/watch?prefix=burst/&previous", Self.lines, at: machine)
         let watches = [SlowWatch(http: pipe, at: machine), SlowWatch(grpcAt: machine)]
         var (bytesMax, isWritten) = (256, false)
@@ -97,16 +104,23 @@ extension Operator {
             read()
             // A snapshot has only the events of the history.
             guard machine.snapshotCount == snapshotCount else { return true }
-            if watches.contains(where: \.hasLostEvents) {
+            let mayLoseEvents = world.allowsPurges && machine.purgeCount != purgeCount
+            if !mayLoseEvents, watches.contains(where: \.hasLostEvents) {
                 world.fail("streams: n\(machine.number) ends a watch that has kept reading")
             }
-            return watches.allSatisfy { $0.has(events: (Self.burstRounds + 1) * Self.burstKeys) }
+            let count = (Self.burstRounds + 1) * Self.burstKeys
+            return watches.allSatisfy { $0.hasLostEvents || $0.has(events: count) }
         }
-        then { for watch in watches { watch.close() } }
+        then { [self] in
+            let isCutShort = machine.purgeCount != purgeCount && watches.contains(where: \.hasLostEvents)
+            world.allowsPurges = !isCutShort
+            for watch in watches { watch.close() }
+        }
         // Go's client notes the number of turns meanwhile.
         wait(100...100)
         then { [self] in world.crowded = nil }
         heal()
+        then { [self] in if !world.allowsPurges { checkSlowWatchers() } }
     }
 
     /// Overwrites the same keys several times. Then they expire, or are deleted.

@@ -31,6 +31,8 @@ final class SimulatedWorld {
     var drawsAppendWindows = true
     /// Hundreds of watches on this machine match the present writes.
     var crowded: Machine?
+    /// Whether Go's client may purge a key. A scenario that a purge has cut short runs again without them.
+    var allowsPurges = true
     /// Scenarios need the same two limits on all nodes.
     let snapshotEntries: UInt64
     let unsyncedBytesMax: Int

@@ -65,7 +65,7 @@ struct ExpireCommand: ParsableCommand {
 
 /// The query parameter `ttl` for the duration in an argument.
 func ttlParameter(_ text: String, of argument: String) throws(UsageError) -> String {
-    if text == "keep" { throw UsageError("`rast put` without --ttl keeps a key's expiry.") }
+    if text == "keep" { throw UsageError("`rast put --keep-ttl` keeps a key's expiry.") }
     // Round up, so that a key never expires too early.
     let milliseconds = interval(text).map { ($0.nanoseconds + 999_999) / 1_000_000 }
     guard let milliseconds, Lifetime.ttlMilliseconds.contains(milliseconds) else {

@@ -104,7 +104,8 @@ struct Compression: Sendable {
         scans = try CompressionThread(named: "scans", niceness: 5)
         lookups = try CompressionThread(named: "lookups", niceness: 0)
         verdicts = try CompressionThread(named: "verdicts", niceness: 5)
-        backups = try CompressionThread(named: "backup", niceness: 10, throttledBy: log)
+        // Writes may have to wait for a backup, so it is throttled, but has the normal priority.
+        backups = try CompressionThread(named: "backup", niceness: 0, throttledBy: log)
     }
 
     func thread(for queue: BackgroundQueue) -> CompressionThread {

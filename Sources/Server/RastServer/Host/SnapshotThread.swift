@@ -28,8 +28,9 @@ final class SnapshotThread: Sendable {
     ) throws(SystemError) {
         let tasks = tasks
         try Thread(named: "snapshots") {
-            // (On Linux, this is the priority of the calling thread alone.)
-            _ = nice(10)
+            // (On Linux, this is the priority of the calling thread alone.) Writes may have to wait for a
+            // snapshot, so other programs must not starve it.
+            _ = nice(3)
             var taken: [SnapshotTask] = []
             while tasks.take(into: &taken) {
                 while !taken.isEmpty {

@@ -36,8 +36,7 @@ extension Failures {
                 for key in 0..<96 {
                     try #require(cluster.ask(.put(cluster.url(1, "/kv/\(key)"), value)).status == 201)
                 }
-                // The snapshot thread runs at nice 10. On a busy machine, it gets about a tenth of the CPU
-                // time of other threads, so it needs ten times the usual deadline.
+                // The snapshot thread has a lower priority, so it needs a longer deadline on a busy machine.
                 let run = try ProgramRun(
                     "curl", ["-sf", "-X", "POST", cluster.url(1, "/cluster/snapshot")], seconds: 200)
                 try #require(run.end == 0, "\(run)")

@@ -386,6 +386,7 @@ await test('a view reloads after a gap and after an outage, which it reports', a
   assert.deepEqual([view.isStale, ...view], [false, ['gaps/a', 'missed']]);
 
   script.isDown = true;
+  script.stream.close();
   await until(() => view.isStale);
   await rast.put('gaps/a', 'current');
   script.isDown = false;

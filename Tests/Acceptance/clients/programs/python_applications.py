@@ -379,7 +379,7 @@ async def deleting_a_lock_admits_the_next_waiter(kind, name):
 async def a_release_detects_a_loss_at_the_last_moment(kind, name):
     client, other, key = kind(), Rast(), f"lock/{name}"
     for lose in [lambda: other.delete(key), lambda: other.call("DELETE", f"/leases/{other.entry(key).lease}"),
-                 lambda: other.put(key, "another holder")]:
+                 lambda: (other.delete(key), other.put(key, "another holder"))]:
         with check.assertRaisesRegex(RastError, "lock_lost"):
             async with client.lock(key, ttl=600):
                 lose()

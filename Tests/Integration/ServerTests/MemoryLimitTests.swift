@@ -146,7 +146,7 @@ private final class Root {
                 #expect(plan.storeBytes + past + plan.replyBytes + plan.copyBytes <= plan.dataBytes)
                 #expect(plan.dataBytes + others < memory)
                 #expect((plan.history == usual.store) == (megabytes > 512))
-                #expect(plan.storeBytes > memory / 4, "\(megabytes) MiB: \(plan)")
+                #expect(plan.storeBytes > memory / 5, "\(megabytes) MiB: \(plan)")
             }
             #expect(plan.connectionBytes + plan.connectionOverhead.bytesMax <= memory / 8)
             let connectionsMax = plan.connectionOverhead.connectionsMax()

@@ -50,7 +50,7 @@ public struct MemoryPlan: Hashable, Sendable {
     /// Fewer would let a few distant clients keep the others waiting.
     private static let handshakesMin = 16
     private static let logCacheBytesMax = Replica.Options.defaultCacheBytesMax
-    private static let inFlightBytes = 56 << 20
+    private static let inFlightBytes = 80 << 20
     /// A snapshot's chunk may have an event and its previous value as Base64, in an array that has doubled.
     private static let snapshotBufferValues = 6
     /// The memory that records take, in tenths of their size, with the allocator's gaps between them.
@@ -99,7 +99,7 @@ public struct MemoryPlan: Hashable, Sendable {
         earlierStoreBytes = max(oneCopy - besideStore, memory / 16, 1 << 20)
         // Half of the log cache gives way to the data. Entries in flight and one large delete need as much on
         // a small machine as on a large one, where the other reserves cover them.
-        let inFlight = max(0, Self.inFlightBytes - memory / 8)
+        let inFlight = max(0, Self.inFlightBytes - memory / 6)
         dataBytes = max(0, (left + logCacheBytes / 2 - inFlight) / Self.allocatedTenths * 10)
         copyBytes = max(memory / 16, 1 << 20)
         let affordable = min(dataBytes - copyBytes - besideStore, memory / 10 * Self.storeTenthsMax)

@@ -108,6 +108,13 @@ extension Service {
 
     var diskReserve: UInt64 { replica.diskReserve(atLeast: settings.diskReserveBytes) }
 
+    /// The disk space that a backup's temporary file leaves free for writes and the next snapshot.
+    public var spoolReserveBytes: UInt64 {
+        diskReserve + UInt64(replica.nextSnapshotBytes) + Self.spoolMarginBytes
+    }
+    /// For the next segments of the log.
+    private static let spoolMarginBytes: UInt64 = 128 << 20
+
     private mutating func take(_ usage: DiskUsage) {
         diskSpace.usage = usage
         warningRecord.throttling.observe(usage.quotaPeriods, at: now)

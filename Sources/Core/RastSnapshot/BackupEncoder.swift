@@ -37,6 +37,11 @@ public struct BackupEncoder: ~Copyable, Sendable {
     /// The next chunk; nil after the last one.
     public mutating func next() -> [UInt8]? {
         guard let chunk = encoder.next() else { return nil }
+        return compress(chunk)
+    }
+
+    /// Compresses the next chunk, which the caller has taken from ``encoder`` itself.
+    public mutating func compress(_ chunk: [UInt8]) -> [UInt8] {
         var member = deflater.member(chunk)
         label.take()?.insert(into: &member)
         return member

@@ -12,7 +12,8 @@ public protocol SpoolFile: AnyObject {
 }
 
 /// Encodes a backup as fast as its client reads, or ahead of the client once its copy of the store takes too
-/// much memory. The chunks then wait in a ``SpoolFile``.
+/// much memory. The chunks then wait in a ``SpoolFile``. They are compressed only for the client, because
+/// writes may be waiting for the encoder, and compression takes most of its time.
 ///
 /// Only the thread for backups calls the methods. The service reads the properties.
 public final class BackupStream: @unchecked Sendable {
@@ -37,7 +38,12 @@ public final class BackupStream: @unchecked Sendable {
     /// The next chunk; nil after the last one, or after a failure that has revoked ``pin``.
     public func next() -> [UInt8]? {
         if pin.isRevoked { return nil }
-        guard let (offset, count) = spooled.popFirst() else { return refused.take() ?? compressor.next() }
+        guard let chunk = nextUncompressed() else { return nil }
+        return compressor.compress(chunk)
+    }
+
+    private func nextUncompressed() -> [UInt8]? {
+        guard let (offset, count) = spooled.popFirst() else { return refused.take() ?? encoder.next() }
         let chunk = file?.read(count, at: offset)
         if chunk == nil { pin.revoke() }
         return chunk
@@ -45,7 +51,7 @@ public final class BackupStream: @unchecked Sendable {
 
     /// Encodes one chunk into the file, which `makeFile` creates. Returns whether to call this again.
     public func spoolNext(makeFile: () -> (any SpoolFile)?) -> Bool {
-        guard let chunk = refused.take() ?? compressor.next() else { return false }
+        guard let chunk = refused.take() ?? encoder.next() else { return false }
         file = file ?? makeFile()
         guard file?.write(chunk, at: fileBytes) == true else {
             refused = chunk

@@ -88,7 +88,7 @@ extension ServiceHost {
         case .writeSnapshot(let writer, let headroom): worker.take(writer, headroom: headroom)
         case .openSnapshot(let keepsRecords): worker.open(keepsRecords: keepsRecords)
         case .spoolBackup(let backup):
-            let (directory, reserve) = (directory, core.service.settings.diskReserveBytes)
+            let (directory, reserve) = (directory, core.service.spoolReserveBytes)
             backups.repeatStep { backup.spoolNext { TemporaryFile(in: directory, leaving: reserve) } }
         case .mergeVersions(let merge): merger.run(merge)
         case .release(let store): worker.release(store)

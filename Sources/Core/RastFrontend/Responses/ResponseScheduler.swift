@@ -105,7 +105,7 @@ final class ResponseScheduler {
         refuseScan(id, &calls)
     }
 
-    /// TCP does not tell whether a client that has closed its side has left. One that still reads gets `429`.
+    /// A half-close looks like a disconnect, so the scan fails with `429` in case the client still reads.
     /// The connection is closed, so that no later request receives the result of the scan.
     private func refuseScan(_ id: CallID, _ calls: inout CallTable) {
         let detail = "The client has closed its side of the connection, so this large query was cancelled."

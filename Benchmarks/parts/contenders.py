@@ -5,23 +5,37 @@ import os
 import pathlib
 import re
 import shutil
-import ssl
 import subprocess
 import time
 from typing import Any
 
-from lib.cluster import ROOT, Cluster, Servers, Word, free_port, wait_until
+from lib.cluster import ROOT, Cluster, Servers, Word, wait_until
 from lib.etcd import EtcdCluster
+from parts.load import Keys, Result
 
 
 def version_of(binary: Word) -> str:
     return subprocess.run([binary, "--version"], capture_output=True, text=True).stdout.split("\n")[0]
 
 
+def cpu_clock(pid: int) -> int:
+    """The clock of a process's CPU time, as clock_getcpuclockid(3) returns it. /proc has a resolution of only 10 ms."""
+    return ~pid << 3 | 2
+
+
+def within_go_limit(memory_bytes: int | None, command: list[Word]) -> list[Word]:
+    """Go's garbage collector ignores cgroups. Its guide recommends a soft limit of 90 to 95% of the container's."""
+    return ["env", f"GOMEMLIMIT={memory_bytes * 9 // 10}", *command] if memory_bytes else command
+
+
 class Contender(Servers):
     """Servers under measurement. They remember their leader, so that no measurement includes the search for it."""
 
     leader_node: int
+    # The memory limit of each node. A store that does not detect its limit must derive its settings from this.
+    memory_bytes: int | None = None
+    # The nodes have settled once they use less than a tenth of a core for this long.
+    quiet_seconds = 0.25
 
     def launch(self) -> None:
         self.folder.mkdir(exist_ok=True)
@@ -45,9 +59,6 @@ class Contender(Servers):
     def port(self) -> int:
         return self.ports[self.leader_node]
 
-    def http2_port(self) -> int:
-        return self.port
-
     def version(self) -> str:
         raise NotImplementedError
 
@@ -58,15 +69,16 @@ class Contender(Servers):
     def cpu_seconds(self) -> float:
         """CPU time of all nodes, and of their child processes that have exited."""
         stats = [pathlib.Path(f"/proc/{process.pid}/stat").read_text() for process in self.running.values()]
-        ticks = sum(int(field) for stat in stats for field in stat.rsplit(")", 1)[1].split()[11:15])
-        return ticks / os.sysconf("SC_CLK_TCK")
+        child_ticks = sum(int(field) for stat in stats for field in stat.rsplit(")", 1)[1].split()[13:15])
+        own = sum(time.clock_gettime(cpu_clock(process.pid)) for process in self.running.values())
+        return own + child_ticks / os.sysconf("SC_CLK_TCK")
 
     def settled_cpu_seconds(self) -> float:
         """Waits until the nodes have finished the work that a load has left them, such as a snapshot."""
         before = -1.0
-        while (seconds := self.cpu_seconds()) - before > 0.025:
+        while (seconds := self.cpu_seconds()) - before > self.quiet_seconds / 10:
             before = seconds
-            time.sleep(0.25)
+            time.sleep(self.quiet_seconds)
         return seconds
 
     def main_thread_seconds(self) -> float:
@@ -77,6 +89,29 @@ class Contender(Servers):
     def resident_bytes(self) -> int:
         """Resident memory of the largest node."""
         return max(process.resident_bytes() for process in self.running.values())
+
+    def add_keys(self, keys: Keys, **options: float) -> Result:
+        """Creates keys in the fastest way that the store has. The options are those of load.c's `fill`."""
+        return keys.run(self.port, "gRPC", "fill", connections=1, streams=16, **options)
+
+    def prepare_restart(self) -> None:
+        """Does the maintenance that the store's manual recommends, and that shortens its restart."""
+
+    def has_restarted(self, node: int, counter: int | None) -> bool:
+        """Whether a node is ready, and has the writes up to this value of `counter`. Some stores wait for them."""
+        return self.is_ready(node)
+
+    def restart(self, node: int) -> float:
+        """Kills a node, and starts it. Returns the seconds until it is ready, and has all writes before the kill."""
+        counter = self.counter()
+        self.running.pop(node).kill()
+        # The other nodes may be writing a snapshot, which would take the processors from the start.
+        self.settled_cpu_seconds()
+        began = time.monotonic()
+        self.start(node)
+        wait_until(
+            f"node {node} of {self.name} has restarted", lambda: self.has_restarted(node, counter), 600, every=0.02)
+        return time.monotonic() - began
 
 
 class Store(Contender):
@@ -98,22 +133,11 @@ class Store(Contender):
     def counter(self) -> int:
         return int(self.send("POST", "/v3/kv/range", {"key": "AA=="})["header"].get("revision", 0))
 
-    def local_revision(self, node: int) -> int:
+    def has_restarted(self, node: int, counter: int | None) -> bool:
+        if not self.is_ready(node):
+            return False
         status, _, body = self.call(node, "POST", "/v3/kv/range", '{"key":"AA==","serializable":true}')
-        return int(json.loads(body)["header"]["revision"]) if status == 200 else 0
-
-    def restart(self, node: int) -> float:
-        """Kills a node, and starts it. Returns the seconds until it is ready, and has all writes before the kill."""
-        revision = self.counter()
-        self.running.pop(node).kill()
-        # The other nodes may be writing a snapshot, which would take the processors from the start.
-        self.settled_cpu_seconds()
-        began = time.monotonic()
-        self.start(node)
-        wait_until(
-            f"node {node} of {self.name} has restarted",
-            lambda: self.is_ready(node) and self.local_revision(node) >= revision, 600, every=0.02)
-        return time.monotonic() - began
+        return status == 200 and int(json.loads(body)["header"]["revision"]) >= (counter or 0)
 
 
 class Rast(Store, Cluster):
@@ -160,45 +184,9 @@ class Etcd(Store, EtcdCluster):
     def version(self) -> str:
         return version_of(self.etcd)
 
-
-class Nginx(Contender):
-    PROGRAM = shutil.which("nginx") or "/usr/sbin/nginx"
-    CONFIGURATION = """
-    daemon off; master_process off; worker_processes 1; pid %(folder)s/pid; error_log %(folder)s/error.log crit;
-    events { worker_connections 2048; }
-    http {
-        access_log off; keepalive_requests 100000000; client_body_temp_path %(folder)s/body;
-        proxy_temp_path %(folder)s/p; fastcgi_temp_path %(folder)s/f; uwsgi_temp_path %(folder)s/u;
-        scgi_temp_path %(folder)s/s; http2_max_concurrent_streams 256;
-        server { listen 127.0.0.1:%(http2)d http2; location / { return 200 "ok"; } }
-        server { listen 127.0.0.1:%(port)d reuseport; location / { return 200 "ok"; } }
-    }
-    """
-
-    def __init__(self, folder: pathlib.Path, tls: ssl.SSLContext | None = None) -> None:
-        super().__init__("nginx", folder, nodes=[1], tls=tls)
-        # Before version 1.25, a port without TLS serves either HTTP/1.1 or HTTP/2.
-        self.second_port = free_port()
-
-    @classmethod
-    def missing(cls) -> str | None:
-        return None if shutil.which(cls.PROGRAM) else "nginx is missing: apt-get install nginx-light"
-
-    def version(self) -> str:
-        return subprocess.run([self.PROGRAM, "-v"], capture_output=True, text=True).stderr.strip()
-
     def node_command(self, node: int) -> list[Word]:
-        folder = self.data(node)
-        folder.mkdir()
-        settings = {"folder": folder, "port": self.ports[node], "http2": self.second_port}
-        (folder / "nginx.conf").write_text(self.CONFIGURATION % settings)
-        return [self.PROGRAM, "-c", folder / "nginx.conf", "-p", folder]
+        return within_go_limit(self.memory_bytes, super().node_command(node))
 
-    def is_ready(self, node: int) -> bool:
-        return self.call(node, "GET", "/")[0] == 200
-
-    def leads(self, node: int) -> bool:
-        return True
-
-    def http2_port(self) -> int:
-        return self.second_port
+    def prepare_restart(self) -> None:
+        """At its start, etcd reads every revision that it has not compacted."""
+        self.send("POST", "/v3/kv/compaction", {"revision": self.counter(), "physical": True})

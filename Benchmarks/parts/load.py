@@ -9,6 +9,8 @@ Shape = Literal["short", "registry"]
 Result = dict[str, int]
 # The length of a short key.
 KEY_BYTES = 24
+KEYS_MAX = 10_000_000
+VALUE_BYTES_MAX = 1_000_000
 
 
 class Keys(NamedTuple):
@@ -17,12 +19,14 @@ class Keys(NamedTuple):
     number: int
     value_bytes: int
     shape: Shape = "short"
+    # The folder of short keys, with three characters.
+    root: str = "svc"
 
     def run(self, port: int, transport: Transport, operation: str, **options: float) -> Result:
         words = [f"{name}={value}" for name, value in options.items()]
         result: Result = programs.run(
             "load", f"port={port}", f"transport={transport}", f"operation={operation}", f"keys={self.number}",
-            f"value={self.value_bytes}", f"shape={self.shape}", *words)
+            f"value={self.value_bytes}", f"shape={self.shape}", f"root={self.root}", *words)
         return result
 
     def require(self, port: int, transport: Transport, operation: str, **options: float) -> Result:
@@ -32,8 +36,8 @@ class Keys(NamedTuple):
             raise SystemExit(f"the server at port {port} refuses {result['refused']:,} requests of the {operation}")
         return result
 
-    def fill(self, port: int, updates: int = 0) -> None:
+    def fill(self, port: int, updates: int = 0, tls: bool = False) -> None:
         """Creates all keys, and then updates random ones. Transactions do that much faster than single puts."""
-        self.require(port, "gRPC", "fill", connections=1, streams=16)
+        self.require(port, "gRPC", "fill", connections=1, streams=16, tls=int(tls))
         if updates:
-            self.require(port, "gRPC", "update", connections=1, streams=16, updates=updates)
+            self.require(port, "gRPC", "update", connections=1, streams=16, tls=int(tls), updates=updates)

@@ -8,7 +8,13 @@ from typing import Any
 
 from lib.cluster import ROOT, die_with_parent
 
-LIBRARIES: dict[str, list[str]] = {"load": ["-lm"], "handshakes": ["-lssl", "-lcrypto", "-lpthread"]}
+LIBRARIES: dict[str, list[str]] = {"load": ["-lm", "-lssl", "-lcrypto"]}
+
+
+class LoadFailure(SystemExit):
+    def __init__(self, command: list[str], output: str) -> None:
+        super().__init__(f"{' '.join(command)} fails: {output}")
+        self.reason = output.strip().removeprefix("load: ")
 
 
 @functools.cache
@@ -26,5 +32,5 @@ def run(name: str, *words: object) -> Any:
     command = [str(word) for word in (build(name), *words)]
     done = subprocess.run(command, capture_output=True, text=True, preexec_fn=die_with_parent)
     if done.returncode:
-        raise SystemExit(f"{' '.join(command)} fails: {done.stderr or done.stdout}")
+        raise LoadFailure(command, done.stderr or done.stdout)
     return json.loads(done.stdout)

@@ -1,5 +1,6 @@
 // The state that load.c shares with its protocols, and the interface that each protocol implements.
 #pragma once
+#include <openssl/ssl.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -8,9 +9,9 @@
 
 #include "load_keys.h"
 
-enum { value_max = 8000, body_start_max = 256 };
-// etcd allows 128 operations in a transaction. Each message must also fit into one frame.
-enum { transaction_puts_max = 100, frame_max = 16384, request_head_max = 256 };
+enum { body_start_max = 256, frame_max = 16384, request_head_max = 256, list_keys = 10 };
+// etcd allows 128 operations in a transaction, and starts with a flow control window of 64 kB.
+enum { transaction_puts_max = 100, transaction_bytes = 32000 };
 
 // The state that a stream of the mixed load keeps between a read and its update.
 struct controller {
@@ -30,6 +31,8 @@ struct stream {
 
 struct connection {
     int fd;
+    // NULL without TLS.
+    SSL *tls;
     uint32_t next_id;
     long in_flight, send_window, unreported_bytes;
     struct stream *streams;
@@ -46,9 +49,12 @@ struct protocol {
     size_t (*take)(struct connection *, const uint8_t *in, size_t available);
 };
 
-static enum { PUT, GET, MIXED, FILL, UPDATE } operation;
+// The operations from DELETE on stop after `keys_total` keys.
+static enum { PUT, GET, LIST, REVERT, MIXED, DELETE, FILL, UPDATE } operation;
 static enum shape shape;
-static long key_count, value_bytes, stream_count, puts_total, puts_sent, sent;
+static long key_count, value_bytes, stream_count, keys_total, keys_sent, sent;
+// The number of puts in a transaction, and the largest size of a request's body.
+static long transaction_puts, body_max;
 
 // Counts a stream's response, and frees the stream.
 static void finish(struct connection *link, struct stream *stream);
@@ -58,8 +64,7 @@ _Noreturn static void fail(const char *reason) {
     exit(1);
 }
 
-// The key of the next request for a single key.
-static long next_key(void) { return operation == FILL ? puts_sent++ : uniform_key(key_count); }
+static long next_key(void) { return operation == FILL || operation == DELETE ? keys_sent++ : uniform_key(key_count); }
 
 // The request that is answered next, in a protocol whose responses arrive in order.
 static struct stream *oldest_stream(struct connection *link) {

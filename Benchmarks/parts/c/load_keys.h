@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 enum shape { SHORT, REGISTRY };
+// The first three characters of a short key.
+static const char *root;
 enum { key_max = 120, keys_max = 10000000, folder_count = 1000 };
 
 // Maps the numbers below `count` onto each other in a scattered order. The factor is a prime above `keys_max`, so no
@@ -13,7 +15,7 @@ static long scatter(long number, long count) { return number * 2654435761 % coun
 
 // A 24-byte key in one of 1,000 folders, such as `svc/team-234/key-0001234`. Returns its length.
 static int format_short_key(char *out, long number) {
-    return sprintf(out, "svc/team-%03ld/key-%07ld", number % folder_count, number);
+    return sprintf(out, "%.3s/team-%03ld/key-%07ld", root, number % folder_count, number);
 }
 
 // A key such as `/registry/pods/production-team-017/checkout-service-9e3779b1-377a1f`. As in Kubernetes, the replicas

@@ -47,7 +47,7 @@ static uint8_t *write_create(uint8_t *out, long key, int levels_up) {
 static uint8_t *write_creates(uint8_t *out) {
     enum { three_creates_max = 3 * (key_max + 64) };
     const uint8_t *last_start = out + frame_max - three_creates_max - value_bytes;
-    for (int count = 0; count < transaction_puts_max && out <= last_start && puts_sent < puts_total; count++) {
+    for (int count = 0; count < transaction_puts_max && out <= last_start && keys_sent < keys_total; count++) {
         long key = next_key();
         if (key == 0) out = write_create(out, key, 2);
         if (key < folder_count) out = write_create(out, key, 1);

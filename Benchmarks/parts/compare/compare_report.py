@@ -6,7 +6,7 @@ from parts import report
 from parts.compare.comparisons import Target, Test
 
 COLOURS = {
-    "rast": "#d9480f", "rast-no-versions": "#ffa94d", "etcd": "#1c7ed6", "nginx": "#adb5bd", "ZooKeeper": "#2f9e44",
+    "rast": "#d9480f", "rast-no-versions": "#ffa94d", "etcd": "#1c7ed6", "ZooKeeper": "#2f9e44",
     "NATS": "#0c8599", "Valkey": "#7048e8"}
 COLUMNS = {
     "rate": "Requests/s", "p50_ms": "p50 (ms)", "p99_ms": "p99 (ms)", "slowest_ms": "Slowest (ms)",
@@ -27,12 +27,14 @@ def overall(target: Target, figure: str) -> float:
     return float(statistics.median(values))
 
 
+def round_ratios(rast: Target, other: Target, figure: str) -> list[float]:
+    return [getattr(ours, figure) / getattr(theirs, figure) for ours, theirs in zip(rast.rounds, other.rounds)]
+
+
 def ratio(rast: Target, other: Target, figure: str) -> str:
-    pairs = [(getattr(ours, figure), getattr(theirs, figure)) for ours, theirs in zip(rast.rounds, other.rounds)]
-    # The clock of the CPU time ticks every 10 ms, so a very short round can show none.
-    ratios = [ours / theirs for ours, theirs in pairs if theirs]
-    if other is rast or not ratios:
+    if other is rast:
         return ""
+    ratios = round_ratios(rast, other, figure)
     return f"{overall(rast, figure) / overall(other, figure):.2f} ({min(ratios):.2f}–{max(ratios):.2f})"
 
 

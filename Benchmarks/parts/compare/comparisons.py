@@ -1,4 +1,5 @@
 """The tests of `compare`, and their measurement in interleaved rounds."""
+import contextlib
 import dataclasses
 import sys
 from collections.abc import Callable
@@ -7,7 +8,7 @@ from typing import NamedTuple, TypeVar
 from parts import contenders
 from parts.load import Result
 
-FAILURES = ("refused", "broken", "late", "without the value", "unexpected handshakes", "nodes did not compact")
+FAILURES = ("refused", "without the value", "nodes did not compact")
 Item = TypeVar("Item")
 
 
@@ -22,7 +23,7 @@ class Figures(NamedTuple):
     memory_mb: float
     write_rate: float
     conflict_rate: float
-    # The share of one core that the load generator used, or 0 if it is unknown.
+    # The share of one core that the load generator used.
     client_load: float
     problems: list[str]
 
@@ -31,8 +32,7 @@ class Figures(NamedTuple):
         parts += [f"{self.cpu_us:.1f} µs of CPU", f"{self.memory_mb:,.0f} MB"]
         if self.conflict_rate:
             parts += [f"{self.write_rate:,.0f} updates/s", f"{self.conflict_rate:,.0f} conflicts/s"]
-        if self.client_load:
-            parts.append(f"client at {self.client_load:.0%} of a core")
+        parts.append(f"client at {self.client_load:.0%} of a core")
         return ", ".join([*parts, *(f"ERROR: {problem}" for problem in self.problems)])
 
 
@@ -43,6 +43,8 @@ class Target:
     name: str
     contender: contenders.Contender
     load: Callable[[], Result]
+    # Surrounds each round with work that is not measured.
+    preparation: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
     rounds: list[Figures] = dataclasses.field(default_factory=list)
 
 
@@ -66,6 +68,8 @@ def measure(target: Target, is_write: bool) -> Figures:
     memory = contender.resident_bytes()
     # A snapshot that the load has caused belongs to its cost, and must not slow the next target.
     cpu = contender.settled_cpu_seconds() - cpu
+    # In a short round, the handshakes would cost more than the requests.
+    cpu -= result["handshake_cpu"] / 1e6
     requests = result["requests"]
     if not requests:
         raise SystemExit(f"compare: no request to {target.name} succeeded: {result}")
@@ -73,7 +77,7 @@ def measure(target: Target, is_write: bool) -> Figures:
     contender.find_leader()
     if contender.leader_node != leader:
         problems.append("the leader changed")
-    writes, conflicts = result.get("writes", requests), result.get("conflicts", 0)
+    writes, conflicts = result["writes"], result["conflicts"]
     if is_write and revision is not None:
         applied = (contender.counter() or 0) - revision
         if applied != writes:
@@ -83,7 +87,7 @@ def measure(target: Target, is_write: bool) -> Figures:
         rate=requests / seconds, p50_ms=result["p50"] / 1e3, p99_ms=result["p99"] / 1e3,
         slowest_ms=result["max"] / 1e3, cpu_us=cpu / requests * 1e6, memory_mb=memory / 1e6,
         write_rate=writes / seconds, conflict_rate=conflicts / seconds,
-        client_load=result.get("client_cpu", 0) / result["microseconds"], problems=problems)
+        client_load=result["client_cpu"] / result["microseconds"], problems=problems)
 
 
 def rotated(items: list[Item], round_number: int) -> list[Item]:
@@ -96,6 +100,7 @@ def run_rounds(tests: list[Test], rounds: int) -> None:
     for number in range(rounds):
         for test in tests:
             for target in rotated(test.targets, number):
-                figures = measure(target, test.is_write)
+                with target.preparation():
+                    figures = measure(target, test.is_write)
                 target.rounds.append(figures)
                 say(f"round {number + 1}: {test.title}: {target.name}: {figures.summary()}")

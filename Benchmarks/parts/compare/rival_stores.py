@@ -1,4 +1,7 @@
-"""ZooKeeper, NATS and Valkey as three-node clusters, with the fastest ordinary settings that we have found."""
+"""ZooKeeper, NATS and Valkey as three-node clusters, with the fastest ordinary settings that we have found.
+
+For the restart time and under a memory limit, they have the settings that their manuals recommend.
+"""
 import json
 import os
 import pathlib
@@ -6,9 +9,9 @@ import re
 import shutil
 import socket
 
-from lib.cluster import NODES, ROOT, Word, free_port, free_ports, wait_until
+from lib.cluster import NODES, ROOT, Word, call, free_port, free_ports, wait_until
 from parts import contenders
-from parts.load import Keys, Transport
+from parts.load import Keys, Result, Transport
 
 TOOLS = ROOT / ".build-tools"
 
@@ -44,8 +47,11 @@ class Rival(contenders.Contender):
         folder.mkdir(exist_ok=True)
         return folder
 
-    def fill(self, keys: Keys) -> None:
-        keys.require(self.port, self.transport, "fill", connections=8, streams=128)
+    def add_keys(self, keys: Keys, **options: float) -> Result:
+        return keys.run(self.port, self.transport, "fill", connections=8, streams=128, **options)
+
+    def warm_up(self, keys: Keys) -> None:
+        """Prepares a filled store for the measurement of its throughput."""
 
 
 class ZooKeeper(Rival):
@@ -56,20 +62,21 @@ class ZooKeeper(Rival):
     connections = {"put": 32, "get": 32}
     # The first file lists its own dependencies, and the second disables logging.
     files = [pathlib.Path("/usr/share/java", name) for name in ("zookeeper.jar", "slf4j-nop.jar")]
+    SETTINGS = [
+        "tickTime=2000", "initLimit=10", "syncLimit=5", "admin.enableServer=false", "clientPortAddress=127.0.0.1"]
     # By default, ZooKeeper writes all keys to a snapshot at least every 100,000 writes, which dominates a large store.
     # It draws the actual interval between snapCount / 2 and snapCount, so a run of under 10 million writes has none.
-    SETTINGS = [
-        "tickTime=2000", "initLimit=10", "syncLimit=5", "snapCount=20000000", "admin.enableServer=false",
-        "clientPortAddress=127.0.0.1"]
+    RARE_SNAPSHOTS = "snapCount=20000000"
     # When the nodes share few cores, handing requests to worker threads costs more than it gains.
     JAVA_OPTIONS = [
-        "-Xmx2g", "-XX:+UseParallelGC", "-Dzookeeper.nio.numWorkerThreads=0",
+        "-XX:+UseParallelGC", "-XX:+ExitOnOutOfMemoryError", "-Dzookeeper.nio.numWorkerThreads=0",
         "-Dzookeeper.commitProcessor.numWorkerThreads=0"]
     WARM_UP_SECONDS = {"put": 20, "get": 5}
 
     def __init__(self, folder: pathlib.Path) -> None:
         super().__init__(folder)
         self.members = ["server.{}=127.0.0.1:{}:{}".format(node, *free_ports(2)) for node in NODES]
+        self.has_rare_snapshots = True
 
     @classmethod
     def missing(cls) -> str | None:
@@ -79,9 +86,13 @@ class ZooKeeper(Rival):
         data = self.data(node)
         (data / "myid").write_text(str(node))
         settings = [*self.SETTINGS, *self.members, f"dataDir={data}", f"clientPort={self.ports[node]}"]
+        if self.has_rare_snapshots and not self.memory_bytes:
+            settings.append(self.RARE_SNAPSHOTS)
+        # The administrator's guide recommends a heap of 3 GB for a machine with 4 GB.
+        heap_bytes = self.memory_bytes * 3 // 4 if self.memory_bytes else 2 << 30
         (data / "zoo.cfg").write_text("\n".join(settings))
         return [
-            "java", *self.JAVA_OPTIONS, "-cp", ":".join(map(str, self.files)),
+            "java", f"-Xmx{heap_bytes}", *self.JAVA_OPTIONS, "-cp", ":".join(map(str, self.files)),
             "org.apache.zookeeper.server.quorum.QuorumPeerMain", data / "zoo.cfg"]
 
     def status(self, node: int, field: str) -> str | None:
@@ -97,8 +108,18 @@ class ZooKeeper(Rival):
     def leads(self, node: int) -> bool:
         return self.status(node, "Mode") == "leader"
 
-    def fill(self, keys: Keys) -> None:
-        keys.require(self.port, self.transport, "fill", connections=1, streams=16)
+    def prepare_restart(self) -> None:
+        """Returns to the default interval of snapshots. Otherwise, a restart would replay every write."""
+        if self.has_rare_snapshots:
+            self.has_rare_snapshots = False
+            self.kill()
+            self.timeout_seconds = 600
+            self.launch()
+
+    def add_keys(self, keys: Keys, **options: float) -> Result:
+        return keys.run(self.port, self.transport, "fill", connections=1, streams=16, **options)
+
+    def warm_up(self, keys: Keys) -> None:
         # The JVM compiles the code for a request only after it has run for a while.
         for operation, seconds in self.WARM_UP_SECONDS.items():
             keys.require(self.port, self.transport, operation, connections=32, streams=8, seconds=seconds)
@@ -119,12 +140,13 @@ class Nats(Rival):
     def __init__(self, folder: pathlib.Path) -> None:
         super().__init__(folder)
         self.routes = {node: f"nats://127.0.0.1:{free_port()}" for node in NODES}
+        self.monitoring_ports = {node: free_port() for node in NODES}
 
     def node_command(self, node: int) -> list[Word]:
-        return [
+        return contenders.within_go_limit(self.memory_bytes, [
             self.files[0], "--name", str(node), "--addr", "127.0.0.1", "--port", str(self.ports[node]),
             "--jetstream", "--store_dir", self.data(node), "--cluster_name", "bench", "--cluster", self.routes[node],
-            "--routes", ",".join(self.routes.values())]
+            "--routes", ",".join(self.routes.values()), "--http_port", str(self.monitoring_ports[node])])
 
     def version(self) -> str:
         return contenders.version_of(self.files[0])
@@ -149,6 +171,14 @@ class Nats(Rival):
     def counter(self) -> int:
         return int(self.stream(self.leader_node, "INFO")["state"]["last_seq"])
 
+    def has_restarted(self, node: int, counter: int | None) -> bool:
+        """Only the monitoring port reports the state of the node's own copy."""
+        if call(self.monitoring_ports[node], "GET", "/healthz")[0] != 200:
+            return False
+        accounts = json.loads(call(self.monitoring_ports[node], "GET", "/jsz?streams=true")[2]).get("account_details")
+        streams = [stream for account in accounts or [] for stream in account.get("stream_detail", [])]
+        return any(stream["state"]["last_seq"] >= counter for stream in streams)
+
     def settled_cpu_seconds(self) -> float:
         seconds = super().settled_cpu_seconds()
         # Otherwise, the kernel would write NATS's data to disk while the next store is being measured.
@@ -168,12 +198,15 @@ class Valkey(Rival):
 
     def node_command(self, node: int) -> list[Word]:
         role = ["--replicaof", "127.0.0.1", str(self.ports[1])] if node > 1 else []
+        # The rest is for buffers, fragmentation, and the pages that are copied during a rewrite of the file.
+        limit = ["--maxmemory", str(self.memory_bytes * 3 // 4)] if self.memory_bytes else []
         return [
             self.files[0], "--bind", "127.0.0.1", "--port", str(self.ports[node]), "--dir", self.data(node),
-            *self.SETTINGS, *role]
+            *self.SETTINGS, *role, *limit]
 
     def info(self, node: int) -> dict[str, str]:
-        found = converse(self.ports[node], "INFO all\r\nPING\r\n", r"(?s)^.*\+PONG")
+        # Unlike PING, QUIT also succeeds while the node loads its data.
+        found = converse(self.ports[node], "INFO all\r\nQUIT\r\n", r"(?s)^.*\+OK\r\n")
         return dict(re.findall(r"^(\w+):(.*)\r$", found[0], re.MULTILINE)) if found else {}
 
     def version(self) -> str:

@@ -6,9 +6,11 @@ from typing import NamedTuple
 
 from lib.cluster import missing
 from parts import contenders
+from parts import machine
 from parts import report
 from parts.compare import compaction
-from parts.compare.comparisons import Target, Test, rotated, say
+from parts.compare import compare_report
+from parts.compare.comparisons import Target, Test, rotated, run_rounds, say
 from parts.load import Keys, Result, Shape, Transport
 
 QUIET_RATE = 1_000
@@ -27,9 +29,8 @@ class Load(NamedTuple):
     single_key: bool = False
 
     def run(self, keys: Keys, server: contenders.Contender, seconds: float, rate: int = 0) -> Result:
-        port = server.port if self.transport == "HTTP/1.1" else server.http2_port()
         return keys.run(
-            server.ports[server.follower] if self.via_follower else port, self.transport, self.operation,
+            server.ports[server.follower] if self.via_follower else server.port, self.transport, self.operation,
             connections=self.connections, streams=self.in_flight // self.connections, seconds=seconds, rate=rate)
 
 
@@ -42,20 +43,12 @@ LOADS = {
     "one-key-put": Load("gRPC Put, single key", "put", single_key=True),
     "one-key-get": Load("gRPC Range, single key", "get", single_key=True),
     "serial-put": Load("gRPC Put, one at a time", "put", connections=1, in_flight=1),
-    "http2-put": Load("HTTP/2 PUT, 1 connection", "put", "HTTP/2", connections=1),
-    "http2-get": Load("HTTP/2 GET, 1 connection", "get", "HTTP/2", connections=1),
-    "http1-put": Load("HTTP/1.1 PUT, 256 connections", "put", "HTTP/1.1", connections=256),
-    "http1-get": Load("HTTP/1.1 GET, 256 connections", "get", "HTTP/1.1", connections=256),
 }
 RESTARTS = {
     "busy-restart": "Restart after {seconds:g} s of updates at full speed (s)",
     "quiet-restart": f"Restart after {{seconds:g}} s at {QUIET_RATE:,} updates/s (s)",
     "snapshot-restart": "Restart from a fresh snapshot with no log to replay (s)",
 }
-
-
-def needs_nginx(arguments: argparse.Namespace) -> bool:
-    return any(LOADS[name].transport != "gRPC" for name in arguments.loads if name in LOADS)
 
 
 class StoreInUse:
@@ -72,7 +65,6 @@ class StoreInUse:
         self.stores: list[contenders.Store] = [*self.rasts]
         if not arguments.no_etcd:
             self.stores.append(contenders.Etcd(arguments.etcd, folder, ETCD_QUOTA))
-        self.nginx = contenders.Nginx(folder)
         # The measurements other than throughput, by title and store.
         self.figures: dict[str, dict[str, list[float]]] = {}
         self.title = f"Requests per second with {arguments.keys:,} keys; all nodes and the client on one machine"
@@ -87,8 +79,25 @@ class StoreInUse:
     def missing(arguments: argparse.Namespace) -> list[str | None]:
         return [
             missing(arguments.baseline) if arguments.baseline else None,
-            None if arguments.no_etcd else contenders.Etcd.missing(arguments.etcd, ", or pass --no-etcd"),
-            contenders.Nginx.missing() if needs_nginx(arguments) else None]
+            None if arguments.no_etcd else contenders.Etcd.missing(arguments.etcd, ", or pass --no-etcd")]
+
+    @property
+    def servers(self) -> list[contenders.Contender]:
+        return [*self.stores]
+
+    def run(self) -> list[str]:
+        """Prints the results, and returns the errors."""
+        conditions = machine.line(self.arguments.rast)
+        tests = self.start()
+        run_rounds(tests, self.arguments.rounds)
+        versions, errors = ", ".join(server.version() for server in self.servers), compare_report.errors(tests)
+        sections = [versions, compare_report.table(tests), compare_report.conflicts(tests), *errors]
+        print(*filter(None, sections), sep="\n\n", end="\n\n", flush=True)
+        if tests and not errors:
+            self.arguments.chart.write_text(compare_report.chart(tests, self.title, [conditions, versions]))
+            say(f"wrote {self.arguments.chart}")
+        print(self.further_figures(), flush=True)
+        return errors
 
     def start(self) -> list[Test]:
         uses_one_key = [name in LOADS and LOADS[name].single_key for name in self.arguments.loads]
@@ -99,8 +108,6 @@ class StoreInUse:
             for store in self.one_key_rasts:
                 store.launch()
                 self.one_key.fill(store.port)
-        if needs_nginx(self.arguments):
-            self.nginx.launch()
         return [self.test(LOADS[name], seconds) for name, seconds in self.arguments.loads.items() if name in LOADS]
 
     def fill(self, store: contenders.Store) -> None:
@@ -118,12 +125,11 @@ class StoreInUse:
             if not store.is_evicting():
                 say(f"WARNING: the warm-up did not fill the history of {store.name}; increase --keys or --updates")
 
+    def adapted(self, load: Load, server: contenders.Contender) -> Load:
+        return load
+
     def test(self, load: Load, seconds: float) -> Test:
-        servers: list[contenders.Contender] = [*self.stores]
-        if load.single_key:
-            servers = [*self.one_key_rasts]
-        elif load.transport != "gRPC":
-            servers = [*self.rasts, self.nginx]
+        servers: list[contenders.Contender] = [*self.one_key_rasts] if load.single_key else self.servers
         targets = [self.target(load, server, seconds) for server in servers]
         return Test(load.title, load.operation != "get", targets, is_charted=load.in_flight > 1 and not load.single_key)
 
@@ -131,9 +137,8 @@ class StoreInUse:
         keys = self.one_key if load.single_key else self.keys
 
         def run() -> Result:
-            result = load.run(keys, server, seconds)
-            # nginx stores nothing, and returns a short constant.
-            lacks_value = load.operation == "get" and server is not self.nginx and result["shortest"] < keys.value_bytes
+            result = self.adapted(load, server).run(keys, server, seconds)
+            lacks_value = load.operation == "get" and result["shortest"] < keys.value_bytes
             return result | {"without the value": int(lacks_value)}
 
         def run_and_check_snapshots(rast: contenders.Rast) -> Result:
@@ -153,18 +158,21 @@ class StoreInUse:
             return Target(etcd.name, etcd, lambda: compaction.run_during(etcd, run))
         return Target(server.name, server, run)
 
-    def record(self, title: str, store: contenders.Store, figure: float) -> None:
+    def record(self, title: str, store: contenders.Contender, figure: float) -> None:
         self.figures.setdefault(title, {}).setdefault(store.name, []).append(figure)
         say(f"{title}: {store.name}: {figure:.2f}")
 
-    def measure_restart(self, name: str, store: contenders.Store, seconds: float) -> None:
+    def measure_restart(self, name: str, store: contenders.Contender, seconds: float) -> None:
         store.find_leader()
         if name == "snapshot-restart":
             if not isinstance(store, contenders.Rast):
                 return
             store.take_snapshot(store.follower)
-        elif LOADS["put"].run(self.keys, store, seconds, QUIET_RATE if name == "quiet-restart" else 0)["refused"]:
-            raise SystemExit(f"compare: {store.name} rejected updates before the restart")
+        else:
+            store.prepare_restart()
+            rate = QUIET_RATE if name == "quiet-restart" else 0
+            if self.adapted(LOADS["put"], store).run(self.keys, store, seconds, rate)["refused"]:
+                raise SystemExit(f"compare: {store.name} rejected updates before the restart")
         self.record(RESTARTS[name].format(seconds=seconds), store, store.restart(store.follower))
         store.settled_cpu_seconds()
 
@@ -173,20 +181,15 @@ class StoreInUse:
         for name, seconds in self.arguments.loads.items():
             if name in RESTARTS:
                 for number in range(self.arguments.rounds):
-                    for store in rotated(self.stores, number):
+                    for store in rotated(self.servers, number):
                         self.measure_restart(name, store, seconds)
-        names = [store.name for store in self.stores]
+        names = [store.name for store in self.servers]
         rows = [
             [title, *(report.cell(figures[name]) if name in figures else "" for name in names)]
             for title, figures in self.figures.items()]
         return report.markdown(["Measurement", *names], rows) if rows else ""
 
-    def versions(self) -> list[str]:
-        stores = [store.version() for store in self.stores]
-        return [*stores, self.nginx.version()] if needs_nginx(self.arguments) else stores
-
 
 class Registry(StoreInUse):
     shape = "registry"
     default_loads = "mixed"
-    known_loads = [*(name for name, load in LOADS.items() if load.transport == "gRPC"), *RESTARTS]

@@ -17,6 +17,8 @@ const report = (event, fields) => console.log(JSON.stringify({ event, ...fields 
 const seconds = () => Number(process.hrtime.bigint()) / 1e9;
 const times = (count, make) => Array.from({ length: count }, (_, index) => make(index));
 let isStopping = false;
+// The duration of the last call that had ample time, in seconds.
+let latency = 0;
 
 function generator(number) {
   let state = (Number(seed) * 7919 + number * 104_729) % 2_147_483_646 + 1;
@@ -56,16 +58,21 @@ const pick = (random, choices) => choices[Math.floor(random() * choices.length)]
 
 // Each function is one round of a task.
 const ROUNDS = {
-  count: () => increment('count/exact', () => rast.add('count/exact')),
+  async count() {
+    const start = seconds();
+    await increment('count/exact', () => rast.add('count/exact'));
+    latency = seconds() - start;
+  },
 
+  /** The timeouts grow with the latency, because on a slow machine no call could finish within a second. */
   async hurry(random) {
-    const timeoutMs = 1000 * random();
+    const timeoutMs = 1000 * random() * Math.min(Math.max(1, 6 * latency), 30);
     const start = seconds();
     try {
       if (random() < 0.8) await increment('count/hurried', () => rast.add('count/hurried', 1, { timeoutMs }));
       else await rast.lock(pick(random, LOCKS), () => {}, { ttlMs: 5000, timeoutMs });
     } finally {
-      assert.ok(seconds() < start + 15, 'a call has ignored its timeout');
+      assert.ok(seconds() < start + timeoutMs / 1000 + 14, 'a call has ignored its timeout');
     }
   },
 

@@ -28,6 +28,8 @@ rast = AsyncRast() if IS_ASYNC else Rast()
 output = threading.Lock()
 stopping = threading.Event()
 successes = collections.Counter()
+# The duration of the last call that had ample time.
+latency = 0.0
 
 
 def report(event, **fields):
@@ -99,18 +101,22 @@ async def take_lock(key, seconds=0, **options):
 
 
 async def count(*_):
+    global latency
+    start = time.monotonic()
     await increment("count/exact", lambda: rast.add("count/exact"))
+    latency = time.monotonic() - start
 
 
 async def hurry(chance, _):
-    timeout, start = chance.random(), time.monotonic()
+    """The timeouts grow with the latency, because on a slow machine no call could finish within a second."""
+    timeout, start = chance.random() * min(max(1, 6 * latency), 30), time.monotonic()
     try:
         if chance.random() < 0.8:
             await increment("count/hurried", lambda: rast.add("count/hurried", timeout=timeout))
         else:
             await take_lock(chance.choice(LOCKS), ttl=5, timeout=timeout)
     finally:
-        assert time.monotonic() < start + 15, "a call has ignored its timeout"
+        assert time.monotonic() < start + timeout + 14, "a call has ignored its timeout"
 
 
 async def cancel(chance, _):

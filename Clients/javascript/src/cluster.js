@@ -25,7 +25,10 @@ export class Cluster {
     this.settings = settings;
     this.#lanes = {
       calls: new Lane(settings),
-      // Watches, lock waits and releases, which a backlog of calls must not delay.
+      // Watches and long polls. In another lane, they would take each connection that a request has freed, and after a
+      // failover, that lane's requests would wait until all of them had reconnected.
+      lasting: new Lane(settings),
+      // The other requests of views, locks and registrations, which a backlog of calls must not delay.
       background: new Lane(settings),
       // Only held locks and registrations, so that no other request can delay their renewal.
       renewals: new Lane(settings),
@@ -70,7 +73,7 @@ export class Cluster {
   async send(method, path, options) {
     // On the path of every request, a spread comes last. Adding fields after it costs V8 a new hidden class each time.
     const plan = new RetryPlan({ method, path, ...options }, this.settings, this.#slots);
-    const lane = this.#lanes[options.lane ?? 'calls'];
+    const lane = this.#lanes[options.isStream || plan.isLongPoll ? 'lasting' : options.lane ?? 'calls'];
     const scope = new Scope(options.signal, options.survivesClose ? undefined : this.closing);
     try {
       for (;;) {

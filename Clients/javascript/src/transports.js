@@ -75,15 +75,21 @@ export class Pool {
     const mayReuse = !versions.bun || (!isUnkeyedWrite && now() > this.#avoidedUntil);
     const agent = this.#agent(isSecure, mayReuse, credentials.tls);
     let isReused = false;
+    let isAbandoned = false;
     const request = library.request(url, { agent, method, headers: completed(headers, method, body) });
     /** @type {Transfer} */
     const transfer = {
       head: new Promise((resolve, reject) => {
-        request.on('error', reject);
+        request.on('error', (/** @type {Error} */ error) => {
+          // A load balancer that has restarted would reset the other idle connections too, one for each retry.
+          if (isReused && !isAbandoned) closeIdle(agent);
+          reject(error);
+        });
         request.on('response', (/** @type {any} */ response) => resolve(headOf(response, mayReuse)));
       }),
       mayBeSent: false,
       close: isSilent => {
+        isAbandoned = true;
         request.destroy();
         // A load balancer that has forgotten one connection has probably forgotten all.
         if (isSilent && isReused) closeIdle(agent);

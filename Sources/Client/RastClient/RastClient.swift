@@ -30,7 +30,7 @@ public struct RastClient: Sendable {
     ///   - credentials: the token and the certificates.
     ///   - timeout: the limit of an operation with all retries, 10 ms to 5 minutes. If a node is silent for a
     ///     quarter of it, the client also tries the next one.
-    ///   - maxConcurrentRequests: further requests wait. Open watches and renewals of leases do not count.
+    ///   - maxConcurrentRequests: further requests wait. Watches, lock waits and lease renewals do not count.
     ///   - usesIdempotencyKeys: they make retries safe. Without them, a write is repeated only if it was
     ///     certainly not applied.
     ///   - eventLoopGroup: a group of NIOPosix that outlives all requests; by default its shared one.
@@ -56,8 +56,8 @@ public struct RastClient: Sendable {
         let loaded = try credentials.load()
         do throws(Endpoint.InvalidURL) {
             transport = ClusterTransport(
-                try Endpoint.list(endpoints.joined(separator: ","), credentials: loaded),
-                ConnectionPool(on: group, limit: maxConcurrentRequests), timeout: timeout,
+                try Endpoint.list(endpoints.joined(separator: ","), credentials: loaded), on: group,
+                requestsMax: maxConcurrentRequests, timeout: timeout,
                 usesIdempotencyKeys: usesIdempotencyKeys, outages: OutageLog(logger))
         } catch {
             throw RastError.invalidArgument("endpoints expects \(error).")

@@ -52,38 +52,23 @@ class Connector(aiohttp.TCPConnector):
 
 
 class Pool:
-    """The connections to one endpoint, in one session for lasting attempts and one for all others.
+    """The connections to one endpoint, either for lasting attempts or for all others.
 
     aiohttp cannot close only the idle connections of a session. A pool is therefore retired instead: it gets no more
     requests, and is closed when its last user has finished.
     """
 
     def __init__(self) -> None:
-        self._connectors = [Connector(), Connector()]
-        self._brief, self._lasting = map(_new_session, self._connectors)
+        self._connector = Connector()
+        self.session = aiohttp.ClientSession(
+            connector=self._connector, cookie_jar=aiohttp.DummyCookieJar(), auto_decompress=False,
+            skip_auto_headers=["Content-Type", "Accept-Encoding"], middlewares=[_send_once])
         self.users = 0
         self.responded_at = -math.inf
 
-    @property
-    def is_closed(self) -> bool:
-        return self._brief.closed
-
-    def session(self, attempt: Attempt) -> aiohttp.ClientSession:
-        return self._lasting if attempt.is_lasting else self._brief
-
     async def close(self) -> None:
-        for connector in self._connectors:
-            connector.shut_down_sockets()
-        try:
-            await self._brief.close()
-        finally:
-            await self._lasting.close()
-
-
-def _new_session(connector: Connector) -> aiohttp.ClientSession:
-    return aiohttp.ClientSession(
-        connector=connector, cookie_jar=aiohttp.DummyCookieJar(), auto_decompress=False,
-        skip_auto_headers=["Content-Type", "Accept-Encoding"], middlewares=[_send_once])
+        self._connector.shut_down_sockets()
+        await self.session.close()
 
 
 class Resources:
@@ -92,7 +77,8 @@ class Resources:
     def __init__(self, loops: dict[asyncio.AbstractEventLoop, "Resources"]) -> None:
         self.gates = Gates()
         self._loop = asyncio.get_running_loop()
-        self._pools: dict[str, Pool] = {}
+        self.responded_at: dict[str, float] = {}
+        self._pools: dict[tuple[str, bool], Pool] = {}
         self._retired_pools: set[Pool] = set()
         self._limits: dict[Timeout, Any] = {}
         self._is_closed = False
@@ -142,19 +128,28 @@ class Resources:
         task.add_done_callback(self._tasks.discard)
         return task
 
-    def take_pool(self, endpoint: str) -> Pool:
-        if endpoint not in self._pools:
-            self._pools[endpoint] = Pool()
-        self._pools[endpoint].users += 1
-        return self._pools[endpoint]
+    def take_pool(self, attempt: Attempt) -> Pool:
+        key = (attempt.endpoint, attempt.is_lasting)
+        if key not in self._pools:
+            self._pools[key] = Pool()
+        self._pools[key].users += 1
+        return self._pools[key]
 
-    def retire_pool(self, endpoint: str, pool: Pool) -> None:
-        if self._pools.get(endpoint) is pool:
-            self._retired_pools.add(self._pools.pop(endpoint))
+    def retire_pool(self, attempt: Attempt, pool: Pool, includes_sibling: bool) -> None:
+        """The sibling is the endpoint's other pool. Concurrent attempts report the same failure, which counts once."""
+        if self._pools.get((attempt.endpoint, attempt.is_lasting)) is not pool:
+            return
+        for is_lasting in (False, True) if includes_sibling else (attempt.is_lasting,):
+            if retired := self._pools.pop((attempt.endpoint, is_lasting), None):
+                self._retired_pools.add(retired)
+                self._close_if_unused(retired)
 
     def return_pool(self, pool: Pool) -> None:
         pool.users -= 1
-        if not pool.users and pool in self._retired_pools and not pool.is_closed:
+        self._close_if_unused(pool)
+
+    def _close_if_unused(self, pool: Pool) -> None:
+        if not pool.users and pool in self._retired_pools and not pool.session.closed:
             self._retired_pools.remove(pool)
             task = self._loop.create_task(pool.close(), name="rast")
             self._closing_tasks.add(task)
@@ -233,16 +228,16 @@ class AsyncRuntime:
 
     async def send(self, attempt: Attempt) -> Reply:
         resources = self._resources()
-        pool = resources.take_pool(attempt.endpoint)
+        pool = resources.take_pool(attempt)
         silence = None if attempt.is_stream else attempt.timeout
         try:
             # aiohttp's own timeouts either exclude the upload, or include the whole response body.
             async with resources.limit(attempt.timeout):
-                response = await pool.session(attempt).request(
+                response = await pool.session.request(
                     attempt.method, yarl.URL(attempt.endpoint + attempt.target, encoded=True), data=attempt.body,
                     headers=attempt.headers, ssl=attempt.tls or True, allow_redirects=False,
                     timeout=aiohttp.ClientTimeout(sock_connect=attempt.timeout, sock_read=silence))
-            pool.responded_at = now()
+            pool.responded_at = resources.responded_at[attempt.endpoint] = now()
             if attempt.is_stream and response.status == 200:
                 stream = AsyncStream(response, resources, pool)
                 return Reply(attempt.endpoint, response.status, response.headers, stream=stream)
@@ -251,10 +246,12 @@ class AsyncRuntime:
                 return Reply(attempt.endpoint, response.status, response.headers, await response.read())
         except (NodeFailure, *NETWORK_ERRORS) as error:
             failure = error if isinstance(error, NodeFailure) else _failure(error)
-            if failure.is_timeout and not self.is_closed:
-                failure.is_overload = is_responding(pool.responded_at, attempt)
-                if not failure.is_overload:
-                    resources.retire_pool(attempt.endpoint, pool)
+            if failure.is_timeout:
+                failure.is_overload = is_responding(resources.responded_at.get(attempt.endpoint, -math.inf), attempt)
+            # aiohttp reuses its oldest idle connection, so retries would go through one dead connection after another.
+            is_suspect = not is_responding(pool.responded_at, attempt) if failure.is_timeout else failure.may_be_applied
+            if is_suspect and not self.is_closed:
+                resources.retire_pool(attempt, pool, includes_sibling=failure.is_timeout and not failure.is_overload)
             raise failure from None
         finally:
             resources.return_pool(pool)

@@ -14,17 +14,19 @@ extension ClusterTransport {
     /// open connection needs no further check.
     ///
     /// - Throws: `ClusterAgreement.Objection`, or the failure of the connection.
-    func connection(to node: NodeRoute, until deadline: CallDeadline) async throws -> NodeConnection {
+    func connection(
+        to node: NodeRoute, from pool: ConnectionPool, until deadline: CallDeadline
+    ) async throws -> NodeConnection {
         let endpoint = node.endpoint
         var isConfirmed: Bool { agreement.withLock { $0.isConfirmed(endpoint) } }
         if endpoints.count > 1, !pool.hasConnection(to: node) || !isConfirmed {
             let start = CallDeadline.now
-            try await identify(node, until: deadline)
+            try await identify(node, in: pool, until: deadline)
             if !isConfirmed {
                 let elapsed = UInt64((CallDeadline.now - start) / .nanoseconds(1))
                 let grace = Duration.nanoseconds(ClusterAgreement.graceNanoseconds(after: elapsed))
                 try await identify(
-                    all: endpoints.filter { $0 != endpoint }, until: min(deadline, .now + grace))
+                    all: endpoints.filter { $0 != endpoint }, in: pool, until: min(deadline, .now + grace))
                 agreement.withLock { $0.settle() }
             }
             if let objection = agreement.withLock({ $0.objection(to: endpoint) }) { throw objection }
@@ -33,20 +35,24 @@ extension ClusterTransport {
     }
 
     /// Records the report of a node. Its connection stays in the pool.
-    private func identify(_ node: NodeRoute, until deadline: CallDeadline) async throws {
+    private func identify(
+        _ node: NodeRoute, in pool: ConnectionPool, until deadline: CallDeadline
+    ) async throws {
         let connection = try await pool.connection(to: node, until: deadline)
         let response = try await perform(
-            ClusterCall(.GET, "/status"), on: connection, patience: attemptTime, until: deadline)
+            ClusterCall(.GET, "/status"), on: connection, of: pool, patience: attemptTime, until: deadline)
         let report = ClusterAgreement.Report(status: response.status, body: Array(response.body))
         agreement.withLock { $0.record(report, of: node.endpoint) }
     }
 
     /// Waits for the reports of these nodes until the deadline. Later ones are recorded too.
-    private func identify(all endpoints: [Endpoint], until deadline: CallDeadline) async throws {
+    private func identify(
+        all endpoints: [Endpoint], in pool: ConnectionPool, until deadline: CallDeadline
+    ) async throws {
         let (ends, continuation) = AsyncStream<Void>.makeStream()
         for endpoint in endpoints {
             Task {
-                try? await identify(route(to: endpoint), until: .now + attemptTime)
+                try? await identify(route(to: endpoint), in: pool, until: .now + attemptTime)
                 continuation.yield()
             }
         }

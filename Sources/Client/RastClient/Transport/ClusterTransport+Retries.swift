@@ -79,9 +79,11 @@ private struct CallRun {
             }
             let limit = min(deadline, .now + patience)
             timed.insert(attempt.id)
-            tasks.addTask {
+            tasks.addTask { [pool = transport.pool(for: call)] in
                 do {
-                    return .connected(attempt, try await transport.connection(to: attempt.node, until: limit))
+                    let connection = try await transport.connection(
+                        to: attempt.node, from: pool, until: limit)
+                    return .connected(attempt, connection)
                 } catch {
                     return .failed(attempt, error, wasSent: false)
                 }
@@ -128,7 +130,8 @@ private struct CallRun {
             }
             plan.noteProgress(of: attempt.id, wasSent: true, at: transport.now)
             let sent = transport.begin(
-                call.attempted(until: deadline, isForwarded: attempt.isForwarded), on: connection)
+                call.attempted(until: deadline, isForwarded: attempt.isForwarded), on: connection,
+                of: transport.pool(for: call))
             receive(attempt, sent, beginningBy: transport.instant(plan.overdueAt), &tasks)
         case .silent(let attempt, let sent):
             guard .now < deadline else {

@@ -13,6 +13,7 @@ internal import Synchronization
 /// A request whose response has not begun.
 struct SentRequest {
     let connection: NodeConnection
+    let pool: ConnectionPool
     let at: CallDeadline
     let isStream: Bool
 }
@@ -24,7 +25,10 @@ final class ClusterTransport: Sendable {
     let timeout: Duration
     private let usesIdempotencyKeys: Bool
     private let outages: OutageLog
-    let pool: ConnectionPool
+    private let briefPool: ConnectionPool
+    /// For watches and long polls. In a shared pool, they would take each connection and each slot that a
+    /// call has freed, and after a failover, calls would wait until all of them had reconnected.
+    private let lastingPool: ConnectionPool
     let agreement: Mutex<ClusterAgreement>
     private let choice = Mutex(NodeChoice())
     private let writeSlots = Mutex(WriteSlots())
@@ -33,15 +37,20 @@ final class ClusterTransport: Sendable {
     var attemptTime: Duration { timeout / 4 }
 
     init(
-        _ endpoints: [Endpoint], _ pool: ConnectionPool, timeout: Duration, usesIdempotencyKeys: Bool,
-        outages: OutageLog
+        _ endpoints: [Endpoint], on group: any EventLoopGroup, requestsMax: Int, timeout: Duration,
+        usesIdempotencyKeys: Bool, outages: OutageLog
     ) {
         self.outages = outages
         self.endpoints = endpoints
         agreement = Mutex(ClusterAgreement(endpoints))
-        self.pool = pool
+        briefPool = ConnectionPool(on: group, limit: requestsMax)
+        lastingPool = ConnectionPool(on: group, limit: requestsMax)
         self.timeout = timeout
         self.usesIdempotencyKeys = usesIdempotencyKeys
+    }
+
+    func pool(for call: ClusterCall) -> ConnectionPool {
+        call.isStream || call.waitsUntil != nil ? lastingPool : briefPool
     }
 
     /// Returns the final response, which may be a refusal. It logs the beginning and the end of an outage.
@@ -73,6 +82,7 @@ final class ClusterTransport: Sendable {
         let deadline = call.deadline ?? (call.waitsUntil ?? .now) + timeout
         let patience = min(attemptTime, call.patienceMax ?? attemptTime, (deadline - .now) / 4)
         let needsSlot = call.deadline == nil && call.waitsUntil == nil
+        let pool = pool(for: call)
         if needsSlot { try await pool.acquireSlot() }
         defer { if needsSlot { pool.releaseSlot() } }
         if call.isWrite, !call.isRepeatable, call.acceptsIdempotencyKey, usesIdempotencyKeys {
@@ -100,9 +110,10 @@ final class ClusterTransport: Sendable {
     }
 
     func perform(
-        _ call: ClusterCall, on connection: NodeConnection, patience: Duration, until deadline: CallDeadline
+        _ call: ClusterCall, on connection: NodeConnection, of pool: ConnectionPool, patience: Duration,
+        until deadline: CallDeadline
     ) async throws -> CallResponse {
-        let sent = begin(call, on: connection)
+        let sent = begin(call, on: connection, of: pool)
         guard
             let response = try await receive(
                 sent, beginningBy: .now + patience, patience: patience, until: deadline)
@@ -112,8 +123,8 @@ final class ClusterTransport: Sendable {
         return response
     }
 
-    func begin(_ call: ClusterCall, on connection: NodeConnection) -> SentRequest {
-        let sent = SentRequest(connection: connection, at: .now, isStream: call.isStream)
+    func begin(_ call: ClusterCall, on connection: NodeConnection, of pool: ConnectionPool) -> SentRequest {
+        let sent = SentRequest(connection: connection, pool: pool, at: .now, isStream: call.isStream)
         connection.send(call.head(for: connection.endpoint), body: call.body)
         return sent
     }
@@ -136,7 +147,7 @@ final class ClusterTransport: Sendable {
                 case .end:
                     guard let head else { throw AttemptFailure.closed }
                     // A cancellation may be closing the connection, which would fail the next request.
-                    if head.isKeepAlive, !Task.isCancelled { pool.keep(connection) }
+                    if head.isKeepAlive, !Task.isCancelled { sent.pool.keep(connection) }
                     return CallResponse(node: connection.node, head: head, body: body, sentAt: sentAt)
                 }
             }

@@ -5,6 +5,7 @@ import { X509Certificate } from 'node:crypto';
 import dns from 'node:dns';
 import { getEventListeners, once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -492,6 +493,60 @@ await test('a short timeout leaves time for another node, and is an upper limit'
   await assert.rejects(new Rast({ endpoints: frozen }).put('a', 'b', { timeoutMs: 100 }), { code: 'unreachable' });
   assert.ok(performance.now() - start < 5000);
   silent.close();
+});
+
+/** Runs `use` with a client of a node for which `respond` answers all requests except those for its status. */
+async function withFakeNode(respond, use) {
+  const server = createHttpServer((request, response) => {
+    if (request.url === '/status') response.end('{"cluster":{"id":"a"}}');
+    else respond(request, response.setHeader('Rast-Revision', 2));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const client = new Rast({ endpoints: `http://127.0.0.1:${server.address().port}` });
+  try {
+    await use(client);
+  } finally {
+    await client.close();
+    server.closeAllConnections();
+    server.close();
+  }
+}
+
+await test('watches and long polls leave the connections of calls alone', async () => {
+  const sockets = {};
+  function respond({ url, socket }, response) {
+    sockets[url.split('?')[0]] = socket;
+    response.end('{"event": "delete", "key": "a", "revision": 3, "id": "3"}\n');
+  }
+  await withFakeNode(respond, async client => {
+    await client.request('GET', '/kv/call');
+    await client.request('GET', '/kv/poll', { waitMs: 1000 });
+    for await (const _ of client.watch('a')) break;
+  });
+  assert.deepEqual(Object.keys(sockets), ['/kv/call', '/kv/poll', '/watch']);
+  assert.ok(sockets['/kv/poll'] !== sockets['/kv/call']);
+  assert.ok(sockets['/watch'] !== sockets['/kv/call']);
+});
+
+await test('a retry does not take another idle connection', async () => {
+  const held = new Map();
+  let resets = 0;
+  function respond({ url, socket }, response) {
+    if (url.startsWith('/kv/together')) {
+      if (held.set(socket, response).size >= 8) for (const each of held.values()) each.end();
+    } else if (held.has(socket)) {
+      resets += 1;
+      socket.destroy();
+    } else {
+      response.end();
+    }
+  }
+  await withFakeNode(respond, async client => {
+    await Promise.all(Array.from({ length: 8 }, () => client.request('GET', '/kv/together')));
+    await client.request('GET', '/kv/retried');
+  });
+  // On a slow machine, the idle connections may have expired.
+  assert.ok(resets <= 1, `${resets} attempts were reset`);
 });
 
 await test('a CA file does not change the default endpoint', () => {

@@ -18,9 +18,6 @@ from unittest import mock
 
 from python_stand_ins import FakeNode, Relay
 from rast import AsyncRast, Rast, RastError
-from rast._blocking_runtime import BlockingRuntime
-from rast._errors import NodeFailure
-from rast._runtime import Attempt, complete
 from rast._snapshots import Snapshot
 
 ENDPOINTS = Rast().endpoints
@@ -313,6 +310,47 @@ async def watches_and_long_polls_leave_the_connections_of_calls_alone(kind, name
     check.assertFalse(connections["/kv/call"] & connections["/watch"])
 
 
+async def count_attempts_on_dead_connections(kind, is_silent, wait):
+    """A balancer forgets eight idle connections of one pool, while the other pool keeps getting responses."""
+    old_connections, dead_attempts, all_arrived, finished = set(), [], threading.Event(), threading.Event()
+
+    def respond(request):
+        if request.path.startswith("/kv/together"):
+            old_connections.add(request)
+            if len(old_connections) >= 8:
+                all_arrived.set()
+            all_arrived.wait(30)
+        elif request in old_connections:
+            dead_attempts.append(request)
+            finished.wait(60 if is_silent else 0)
+            return None, None
+        return WRITTEN
+
+    async def use_other_pool():
+        while not finished.is_set():
+            await client.request("GET", "/kv/other", wait=0 if wait else 0.1)
+            await asyncio.sleep(0.05)
+
+    with FakeNode(respond) as node:
+        client = kind(node.url)
+        await asyncio.gather(*(client.request("GET", "/kv/together", wait=wait) for _ in range(8)))
+        others = asyncio.create_task(use_other_pool())
+        try:
+            await client.request("GET", "/kv/retried", wait=wait)
+        finally:
+            finished.set()
+            await others
+            await client.close()
+    return len(dead_attempts)
+
+
+async def a_retry_does_not_take_another_idle_connection(kind, name):
+    cases = [(is_silent, wait) for is_silent in (False, True) for wait in (0, 0.1)]
+    counts = await asyncio.gather(*(count_attempts_on_dead_connections(kind, *case) for case in cases))
+    # On a slow machine, an earlier timeout may have closed all of these connections.
+    check.assertLessEqual(max(counts), 1, dict(zip(cases, counts)))
+
+
 async def updates_lose_nothing_and_keep_the_lease_and_type(kind, name):
     client = kind()
     check.assertEqual(await client.update(name, repr), "None")
@@ -401,7 +439,7 @@ BOTH_CLIENTS = [
     failing_calls_do_not_move_renewals_to_another_node, a_write_is_never_repeated_without_its_key,
     a_quiet_view_stays_current_and_a_slow_follower_skips_to_the_latest_state,
     a_view_keeps_a_key_whose_text_equals_that_of_a_deleted_one, a_view_reports_a_watch_that_delivers_nothing,
-    watches_and_long_polls_leave_the_connections_of_calls_alone,
+    watches_and_long_polls_leave_the_connections_of_calls_alone, a_retry_does_not_take_another_idle_connection,
 ]
 
 
@@ -550,27 +588,6 @@ class ApplicationTests(unittest.TestCase):
 
         with FakeNode(respond) as node:
             self.assertEqual(asyncio.run(update(AsyncRast(node.url))), "updated")
-
-    def test_a_retry_does_not_take_another_idle_connection(self):
-        """After a balancer's restart, each of them would be reset in turn."""
-        runtime, both_arrived, old_connections = BlockingRuntime(), threading.Barrier(2), set()
-
-        def respond(request):
-            if request.path == "/together":
-                old_connections.add(request)
-                both_arrived.wait(30)
-            elif request in old_connections:
-                return None, None
-            return WRITTEN
-
-        def send(path):
-            return complete(runtime.send(Attempt(node.url, "GET", path, {}, None, timeout=30))).status
-
-        with FakeNode(respond) as node, ThreadPoolExecutor(2) as threads:
-            self.assertEqual(list(threads.map(send, ["/together"] * 2)), [200, 200])
-            self.assertRaises(NodeFailure, send, "/first")
-            self.assertEqual(send("/retry"), 200)
-            complete(runtime.close())
 
     def test_a_forked_child_has_its_own_slots(self):
         with FakeNode(lambda _: WRITTEN) as node:

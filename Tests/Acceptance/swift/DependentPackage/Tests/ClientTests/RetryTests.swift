@@ -161,6 +161,22 @@ struct RetryTests {
         #expect(try await client.put("c", "") == 5)
     }
 
+    @Test("a call does not wait for a watch that is connecting")
+    func connectingWatch() async throws {
+        let server = try ScriptedServer { _, request in
+            request.hasPrefix("GET /watch") ? .sendAndHang("") : written
+        }
+        let client = try RastClient(
+            endpoints: [server.url], timeout: patientTimeout, maxConcurrentRequests: 1)
+        let watch = try await client.watch(prefix: "", from: .after(revision: 1))
+        let watching = Task { try await watch.first { _ in true } }
+        defer { watching.cancel() }
+        try await eventually { server.requests.count(of: "GET /watch") == 1 }
+        #expect(try await client.put("a", "") == 5)
+        // A watch that kept the only slot until its timeout would have made further attempts.
+        #expect(server.requests.count(of: "GET /watch") == 1)
+    }
+
     @Test("a list reads all pages at one revision, unless the cluster does not have it")
     func pages() async throws {
         let page = #"{"revision":2,"entries":[{"key":"a",\#(entry)}],"prefixes":[]"#

@@ -48,7 +48,7 @@ extension CLI {
             "every command runs, in order, and prints what the page shows",
             arguments: [
                 (["README.md"], 5), (["docs/guide/http-api.md", "docs/guide/writing-a-client.md"], 25),
-                (["docs/guide/cli.md", "docs/operations/recovery.md"], 15),
+                (["docs/guide/cli.md", "docs/operations/backups.md"], 15),
             ])
         func pages(_ pages: [String], commandsMin: Int) throws {
             let commands = try pages.flatMap(Self.commands)

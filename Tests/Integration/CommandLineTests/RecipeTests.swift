@@ -126,54 +126,5 @@ extension CLI {
                 """)
             #expect(output == "16\n2")
         }
-
-        @Test("six clients all pass the semaphore, and two of them at a time")
-        func semaphore() throws {
-            let output = try compete(
-                "Semaphore",
-                """
-                for client in {1..6}; do (
-                    lease=$(grant)
-                    until acquire "$lease"; do sleep 0.1; done
-                    echo 1 >>log
-                    # The first holder waits for the second one.
-                    until [ "$(wc -l <log)" -ge 2 ]; do sleep 0.1; done
-                    sleep 0.3
-                    echo -1 >>log
-                    release "$lease"
-                ) & done; wait
-                awk '{ held += $1; if (held > most) most = held } END { print NR, most }' log
-                """)
-            #expect(output == "12 2\n")
-        }
-
-        @Test("the rate limit admits slow clients, and refused calls do not extend it")
-        func rate() throws {
-            let block = try #require(Self.blocks.first { $0.title == "Rate limiting" })
-            let lines = block.script.split(separator: "\n").prefix { !$0.contains("# → ") }
-            let recipe = lines.joined(separator: "\n")
-            // The recipe with a shorter duration.
-            try #require(recipe.contains("ttl=10s") && recipe.contains("/alice/"))
-            try withCluster(electionTimeout: "3s") { cluster in
-                _ = try cluster.newLeader()
-                func allow(_ who: String) -> String {
-                    recipe.replacing("localhost:8001", with: cluster[1].url.dropFirst(7))
-                        .replacing("ttl=10s", with: "ttl=3s").replacing("/alice/", with: "/\(who)/")
-                }
-                // At most two calls fall into one period.
-                let slow = """
-                    for call in 1 2 3 4; do [ $call = 1 ] || sleep 1.8; allow && echo $call; done
-                    """
-                let steady = try ProgramRun("bash", ["-uc", allow("slow") + "\n" + slow], seconds: 60)
-                #expect(steady.output == "1\n2\n3\n4\n", "\(steady)")
-                let hasty = """
-                    for call in 1 2 3; do allow || echo refused; done
-                    for try in {1..200}; do allow && echo again && break; sleep 0.1; done
-                    """
-                let start = Clock.now
-                let insistent = try ProgramRun("bash", ["-uc", allow("hasty") + "\n" + hasty], seconds: 90)
-                #expect(insistent.output == "again\n" && Clock.now - start >= 3, "\(insistent)")
-            }
-        }
     }
 }

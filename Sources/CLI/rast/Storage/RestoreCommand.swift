@@ -24,7 +24,7 @@ struct RestoreCommand: ParsableCommand {
             higher revision. Start the other nodes with empty directories and the same --peers, and they \
             copy the data automatically.
 
-            Manual: docs/operations/recovery.md
+            Manual: docs/operations/backups.md
 
             EXAMPLES:
               rast restore backup.gz --data data/1

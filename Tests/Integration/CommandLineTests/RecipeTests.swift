@@ -74,7 +74,6 @@ extension CLI {
             "Generate a configuration file": "--grant shop/:rw",
             "Rolling restart and rollback": "--grant web/:rw --lock restart/web",
             "A job that runs once": "--lock digest",
-            "Find and undo a bad change": "--admin",
         ]
 
         @Test("recipes with `rast` work through a follower, with TLS and only the rights that they name")

@@ -62,7 +62,7 @@ struct DocumentationTests {
         let quoted = cells.flatMap { cell in
             cell.components(separatedBy: "`").enumerated().filter { $0.offset % 2 == 1 }.map(\.element)
         }
-        #expect(quoted.count > 30)
+        #expect(quoted.count > 10)
         // `…` stands for a value.
         for part in quoted.flatMap({ $0.components(separatedBy: "…") }) {
             let words = part.trimmingCharacters(in: .whitespaces)

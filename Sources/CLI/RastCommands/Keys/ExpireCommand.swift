@@ -12,8 +12,7 @@ struct ExpireCommand: ParsableCommand {
         abstract: "Set or remove a key's TTL.",
         discussion: """
             Changes the expiry without changing the value or content type, and prints the new revision. \
-            Watchers see this as a normal write. `rast undo` skips expiring keys, so use \
-            `rast expire KEY none` to remove a TTL.
+            Watchers see this as a normal write.
 
             The new expiry replaces a lease, except that a held lock or election is refused.
 

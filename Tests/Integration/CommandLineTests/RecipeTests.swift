@@ -35,9 +35,7 @@ extension CLI {
         }()
 
         /// Durations that are too short for a machine that may stall, and their replacements.
-        private static let times = [
-            ("?ttl=2s&", "?ttl=10s&"), ("--max-time 1 ", "--max-time 2 "),
-        ]
+        private static let times = [("?ttl=2s&", "?ttl=10s&")]
 
         private static func shownLines(of script: String) -> [String] {
             script.split(separator: "\n").compactMap { line in

@@ -10,6 +10,22 @@ private func isPunctuation(_ byte: UInt8) -> Bool {
     (byte | 0x20) &- UInt8(ascii: "a") >= 26 && byte &- UInt8(ascii: "0") >= 10 && byte < 0x80
 }
 
+/// The number of punctuation bytes in a part of a key, and the number of separators among them.
+private struct PunctuationCount {
+    private(set) var all = 0
+    private(set) var separators = 0
+
+    @inline(__always)
+    mutating func add(_ step: Int, forEachIn key: KeyBytes, from start: Int) {
+        for index in unsafe start..<key.count {
+            let byte = unsafe key.start.load(fromByteOffset: index, as: UInt8.self)
+            guard isPunctuation(byte) else { continue }
+            all &+= step
+            if isFolderSeparator(byte) { separators &+= step }
+        }
+    }
+}
+
 /// The sizes and the folders of a sorted sequence of items, such as versions.
 ///
 /// The *share* of the root is the budget. A folder that exceeds its share divides it equally among its
@@ -49,6 +65,8 @@ struct FolderShares {
     private var sharedCounts: [UInt16] = []
     /// The total size of the items before each item, followed by the total size of all items.
     private var sums = [0]
+    /// In the key of the last item.
+    private var last = PunctuationCount()
 
     /// Deeper folders get no shares of their own, because each level needs another pass over its items.
     private static let depthMax: UInt8 = 32
@@ -66,17 +84,14 @@ struct FolderShares {
     @inline(__always)
     mutating func append(_ key: KeyBytes, after previous: KeyBytes?, bytes: Int) {
         let sharedCount = unsafe previous.map { unsafe key.commonPrefix($0, limit: .max) } ?? 0
-        var (own, shared, ownMarks, sharedMarks) = (0, 0, 0, 0)
-        for index in unsafe 0..<key.count {
-            let byte = unsafe key.start.load(fromByteOffset: index, as: UInt8.self)
-            guard isPunctuation(byte) else { continue }
-            ownMarks &+= 1
-            if isFolderSeparator(byte) { own &+= 1 }
-            if index < sharedCount { (shared, sharedMarks) = (own, ownMarks) }
-        }
-        depths.append((UInt8(clamping: own), UInt8(clamping: shared)))
+        // Sorted keys differ only near their ends, so the common prefix is not scanned again.
+        var shared = last
+        if let previous = unsafe previous { unsafe shared.add(-1, forEachIn: previous, from: sharedCount) }
+        last = shared
+        unsafe last.add(1, forEachIn: key, from: sharedCount)
+        depths.append((UInt8(clamping: last.separators), UInt8(clamping: shared.separators)))
         if dividesAtPunctuation {
-            punctuationDepths.append((UInt8(clamping: ownMarks), UInt8(clamping: sharedMarks)))
+            punctuationDepths.append((UInt8(clamping: last.all), UInt8(clamping: shared.all)))
         }
         sharedCounts.append(UInt16(clamping: sharedCount))
         sums.append(sums[sums.count - 1] &+ bytes)

@@ -45,9 +45,15 @@ extension [KeptVersion] {
     mutating func sortByKey() {
         let items = unsafe SortItem.sorted(
             count: count, prefetch: { prefetch($0) }, key: { unsafe key(at: $0) })
-        self = items.indices.map { place in
-            if place + 16 < items.count { prefetch(Int(items[place + 16].index)) }
-            return self[Int(items[place].index)]
+        // Moving the versions saves a retain and a release of each record.
+        let unsorted = UnsafeMutablePointer<KeptVersion>.allocate(capacity: count)
+        defer { unsafe unsorted.deallocate() }
+        unsafe withUnsafeMutableBufferPointer { versions in
+            guard let first = versions.baseAddress else { return }
+            unsafe unsorted.moveInitialize(from: first, count: items.count)
+            for (place, item) in items.enumerated() {
+                unsafe (first + place).initialize(to: (unsorted + Int(item.index)).move())
+            }
         }
     }
 }

@@ -18,12 +18,14 @@ public struct KeptVersion: Sendable {
     /// The write that replaced or removed the record.
     public private(set) var moment: WriteMoment
     private var recordCharge: UInt32
-    /// ``end``, two flags and ``revisionSize``. They let a search skip a version without loading its record.
+    /// ``end``, some flags and ``revisionSize``. They let a search skip a version without loading its record.
     private var details: UInt32
 
     private static var endMask: UInt32 { 0x0F }
     private static var hadExpiryFlag: UInt32 { 0x10 }
     private static var hasRepeatsFlag: UInt32 { 0x20 }
+    private static var isMarkFlag: UInt32 { 0x40 }
+    private static var isLostFlag: UInt32 { 0x80 }
     private static var sizeShift: UInt32 { 8 }
 
     /// - Precondition: `revisionSize` is at most ``Transaction/rangeChangesMax``.
@@ -33,7 +35,11 @@ public struct KeptVersion: Sendable {
     ) {
         (self.record, self.moment, recordCharge) = (record, moment, UInt32(clamping: record.charge))
         details = UInt32(end.rawValue) | UInt32(revisionSize) &<< Self.sizeShift
-        if record.mark == .expiring { details |= Self.hadExpiryFlag }
+        if let mark = record.mark {
+            details |= Self.isMarkFlag
+            if mark == .expiring { details |= Self.hadExpiryFlag }
+            if mark == .lost { details |= Self.isLostFlag }
+        }
         if hasRepeats { details |= Self.hasRepeatsFlag }
     }
 
@@ -43,6 +49,8 @@ public struct KeptVersion: Sendable {
     /// Whether later writes of the same value were folded into it.
     public var hasRepeats: Bool { details & Self.hasRepeatsFlag != 0 }
     var hadExpiry: Bool { details & Self.hadExpiryFlag != 0 }
+    var isMark: Bool { details & Self.isMarkFlag != 0 }
+    var isLost: Bool { details & Self.isLostFlag != 0 }
     var endsPast: Bool { end == .imported || end == .displaced }
     /// The ``VersionCharge`` that it adds to ``Versions/bytes``.
     public var bytes: Int { Int(recordCharge) &+ VersionCharge.version }
@@ -60,7 +68,7 @@ public struct KeptVersion: Sendable {
     /// Whether the next version of its key has the same value, or both values are lost.
     @inline(__always)
     func isContinued(by next: KeptVersion) -> Bool {
-        end == .replaced && (next.record.repeats(record) || next.record.mark == .lost && record.mark == .lost)
+        end == .replaced && (next.record.repeats(record) || next.isLost && isLost)
     }
 
     /// Returns a copy with a different record.
@@ -105,6 +113,17 @@ extension [KeptVersion] {
         let mark = self[start].record.lost
         if count - start > VersionList.countMax + 1 { remove(at: start) }
         self[start] = self[start].with(mark)
+    }
+
+    /// Removes the versions from `start` on.
+    ///
+    /// Releases are atomic, so each one would wait for its own cache miss. The misses of a batch overlap.
+    mutating func removeInBatches(from start: Int) {
+        while count > start {
+            let batch = Swift.max(start, count - 32)..<count
+            for index in batch { prefetch(index) }
+            removeLast(batch.count)
+        }
     }
 
     /// The result is valid only while the array contains that version.

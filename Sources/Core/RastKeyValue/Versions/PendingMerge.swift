@@ -22,7 +22,10 @@ final class PendingMerge: Sendable {
 
     /// Frees the versions that the previous merge has dropped, and computes this one unless that is done.
     func run() {
-        garbage.withLock { $0 = nil }
+        garbage.withLock { garbage in
+            garbage?.releaseInput()
+            garbage = nil
+        }
         _ = result()
     }
 

@@ -30,6 +30,11 @@ public struct VersionArchive: Sendable {
         bytes += version.bytes
     }
 
+    mutating func removeVersions() {
+        versions.removeInBatches(from: 0)
+        bytes = 0
+    }
+
     /// Replaces each version for which `replacement` returns a result. The key must not change.
     mutating func replace(at indexes: Range<Int>, _ replacement: (KeptVersion) -> KeptVersion?) {
         bytes += versions.replace(at: indexes, replacement)

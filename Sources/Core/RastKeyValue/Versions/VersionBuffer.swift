@@ -86,6 +86,13 @@ public struct VersionBuffer: Sendable {
         }
     }
 
+    /// Frees the versions one chunk at a time, so that the cache misses of their records overlap.
+    consuming func release() {
+        while let chunk = fullChunks.popLast() {
+            for index in chunk.versions.indices { chunk.versions.prefetch(index) }
+        }
+    }
+
     func contains(where isWanted: (KeptVersion) -> Bool) -> Bool {
         (0..<chunkCount).contains { self[chunk: $0].versions.contains(where: isWanted) }
     }

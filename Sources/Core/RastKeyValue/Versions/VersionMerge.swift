@@ -17,8 +17,8 @@ struct VersionMerge: Sendable {
         let hasDisplaced: Bool
     }
 
-    private let archive: VersionArchive
-    private let buffers: [VersionBuffer]
+    private var archive: VersionArchive
+    private var buffers: [VersionBuffer]
     private let omittedCount: Int
     private let budget: Int
     private let rules: ReplayRules
@@ -56,7 +56,14 @@ struct VersionMerge: Sendable {
             gaps.fit(into: KeyGaps.bytesMax(beside: budget), sparing: spared)
             return gaps
         }
+        recent.removeInBatches(from: 0)
         return Result(archive: merged, hasDisplaced: versions.count < count)
+    }
+
+    /// Frees the input with ``Swift/Array/removeInBatches(from:)``.
+    mutating func releaseInput() {
+        archive.removeVersions()
+        while !buffers.isEmpty { buffers.removeLast().release() }
     }
 
     /// Returns the merged versions of all keys, and the sizes of their folders.
@@ -73,24 +80,28 @@ struct VersionMerge: Sendable {
         var previous: KeyBytes? = nil
         while i < older.count || j < recent.count {
             let start = all.count
-            let isOlderFirst =
+            let order =
                 unsafe j == recent.count
-                || i < older.count && recent.key(at: j).compare(older.key(at: i)) >= 0
-            let key = unsafe isOlderFirst ? older.key(at: i) : recent.key(at: j)
-            while i < older.count, unsafe older.key(at: i).compare(key) == 0 {
-                older.prefetch(i + 16)
-                // A purge leaves adjacent marks, which count as one version.
-                if older[i].record.mark == nil {
-                    all.append(older[i])
-                } else {
-                    all.extendList(at: start, with: older[i])
-                }
-                i += 1
+                ? -1 : i == older.count ? 1 : older.key(at: i).compare(recent.key(at: j))
+            let key = unsafe order <= 0 ? older.key(at: i) : recent.key(at: j)
+            if order <= 0 {
+                repeat {
+                    older.prefetch(i + 16)
+                    // A purge leaves adjacent marks, which count as one version.
+                    if older[i].isMark {
+                        all.extendList(at: start, with: older[i])
+                    } else {
+                        all.append(older[i])
+                    }
+                    i += 1
+                } while unsafe i < older.count && older.key(at: i).compare(key) == 0
             }
-            while j < recent.count, unsafe recent.key(at: j).compare(key) == 0 {
-                recent.prefetch(j + 16)
-                all.extendList(at: start, with: recent[j])
-                j += 1
+            if order >= 0 {
+                repeat {
+                    recent.prefetch(j + 16)
+                    all.extendList(at: start, with: recent[j])
+                    j += 1
+                } while unsafe j < recent.count && recent.key(at: j).compare(key) == 0
             }
             for index in start..<all.count {
                 unsafe outline.append(key, after: previous, bytes: all[index].bytes)
@@ -107,27 +118,31 @@ struct VersionMerge: Sendable {
         let shares = outline.exceededShares(of: budget, dividingFrom: budget / 1_024)
         if shares.isEmpty { return [] }
         var isDropped = [Bool](repeating: false, count: versions.count)
+        var sums: [Int] = []
         for share in shares {
-            var (last, excess) = lastRevisionToDrop(share, in: versions)
-            for index in share.indexes.joined() {
-                let revision = versions[index].moment.revision
-                isDropped[index] = revision < last || revision == last && excess > 0
-                if revision == last { excess -= versions[index].bytes }
+            var (last, excess) = lastRevisionToDrop(share, in: versions, reusing: &sums)
+            for run in share.indexes {
+                for index in run where versions[index].moment.revision <= last {
+                    let isLast = versions[index].moment.revision == last
+                    isDropped[index] = !isLast || excess > 0
+                    if isLast { excess -= versions[index].bytes }
+                }
             }
         }
-        var (gaps, keptCount) = ([KeyGap](), 0)
-        for index in versions.indices {
-            guard isDropped[index] else {
-                versions.swapAt(keptCount, index)
-                keptCount += 1
-                continue
-            }
+        var gaps: [KeyGap] = []
+        for index in versions.indices where isDropped[index] {
             // A key's later records reveal that it had earlier values, but not that it was once removed.
-            if versions[index].end != .replaced || versions[index].record.mark == .lost {
+            if versions[index].end != .replaced || versions[index].isLost {
                 gaps.append(KeyGap(versions[index]))
             }
         }
-        versions.removeLast(versions.count - keptCount)
+        var keptCount = 0
+        var moved = versions.mutableSpan
+        for index in moved.indices where !isDropped[index] {
+            if keptCount < index { moved.swapAt(keptCount, index) }
+            keptCount += 1
+        }
+        versions.removeInBatches(from: keptCount)
         return gaps
     }
 
@@ -135,19 +150,28 @@ struct VersionMerge: Sendable {
     ///
     /// - Returns: that revision, and the part of the excess that its own versions must cover.
     private static func lastRevisionToDrop(
-        _ share: FolderShares.Share, in versions: [KeptVersion]
+        _ share: FolderShares.Share, in versions: [KeptVersion], reusing sums: inout [Int]
     ) -> (Revision, excess: Int) {
         var (low, high, excess) = (UInt64.max, UInt64.min, share.excess)
-        for index in share.indexes.joined() {
-            let revision = versions[index].moment.revision.rawValue
-            (low, high) = (min(low, revision), max(high, revision))
+        var count = 0
+        for run in share.indexes {
+            count += run.count
+            for index in run {
+                let revision = versions[index].moment.revision.rawValue
+                (low, high) = (min(low, revision), max(high, revision))
+            }
         }
+        // A small share must not pay for many more sums than it has versions.
+        let bitsPerPass = min(11, Int.bitWidth - count.leadingZeroBitCount + 1)
         while low < high {
-            let shift = max(0, UInt64.bitWidth - (high - low).leadingZeroBitCount - 11)
-            var sums = [Int](repeating: 0, count: Int((high - low) >> shift) + 1)
-            for index in share.indexes.joined() {
-                let distance = versions[index].moment.revision.rawValue &- low
-                if distance <= high - low { sums[Int(distance >> shift)] += versions[index].bytes }
+            let shift = max(0, UInt64.bitWidth - (high - low).leadingZeroBitCount - bitsPerPass)
+            sums.removeAll(keepingCapacity: true)
+            sums += repeatElement(0, count: Int((high - low) >> shift) + 1)
+            for run in share.indexes {
+                for index in run {
+                    let distance = versions[index].moment.revision.rawValue &- low
+                    if distance <= high - low { sums[Int(distance &>> shift)] += versions[index].bytes }
+                }
             }
             for sum in sums.prefix(sums.count - 1) {
                 if sum >= excess { break }

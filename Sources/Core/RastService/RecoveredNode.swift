@@ -27,6 +27,7 @@ public struct RecoveredNode {
         public var incarnationStep: Incarnation
         /// See ``Replica/Options/checkpointInterval``.
         public var checkpointInterval = Replay.checkpointInterval
+        public var host: any ReplayHost = SingleThreadReplay()
 
         public init(
             node: NodeID, settings: JournalSettings, namesPeers: Bool, incarnationStep: Incarnation
@@ -75,14 +76,14 @@ public struct RecoveredNode {
         _ file: (head: SnapshotHead, sum: UInt32, bytes: UInt64)?, corrupted: [NewestSnapshot.Corrupted],
         replay applied: inout Replay
     ) throws(RecoveryError) {
-        var hasMissedHistory = false
+        var pipeline = ReplayPipeline(exchange(&applied, with: Replay()), on: options.host)
         let isPurge: (Span<UInt8>) -> Bool = { Command.isPurge($0) }
         (journal, log) = try Journal.recover(
             node: options.node, settings: options.settings, snapshot: file?.head.last,
             corrupted: corrupted.map(\.id), incarnationStep: options.incarnationStep, from: storage,
             isPurge: isPurge
         ) { bytes, line throws(RecoveryError) in
-            if applied.missesHistory(applying: bytes, line) { hasMissedHistory = true }
+            pipeline.append(bytes, line)
         }
         if let head = file?.head, let cluster = log.cluster, cluster != head.cluster {
             throw .cluster(found: head.cluster, expected: cluster, .snapshot(head.last))
@@ -91,7 +92,8 @@ public struct RecoveredNode {
             StoredSnapshot(
                 id: $0.head.last, configuration: $0.head.configuration, sum: $0.sum, bytes: $0.bytes)
         }
-        (replay, corruptedSnapshots, self.hasMissedHistory) = (applied, corrupted, hasMissedHistory)
+        let result = pipeline.finish()
+        (replay, corruptedSnapshots, hasMissedHistory) = (result.replay, corrupted, result.hasMissedHistory)
     }
 
     /// The state after a snapshot that is corrupted only in its history; nil if that does not suffice.
@@ -153,7 +155,7 @@ public struct RecoveredNode {
 extension Replay {
     /// Applies an entry. Returns whether its result may be another one with the history: that of a revert,
     /// which also needs the times of writes, or of a transaction that cannot reach its revision.
-    fileprivate mutating func missesHistory(applying bytes: Span<UInt8>, _ line: EntryLine) -> Bool {
+    mutating func missesHistory(applying bytes: Span<UInt8>, _ line: EntryLine) -> Bool {
         switch apply(bytes, line) {
         case .reverted, .undoRefused: true
         // A compaction fails in the same way, and changes no key.

@@ -16,17 +16,20 @@ extension RecoveredNode {
     ///   - directory: the data directory.
     ///   - namesPeers: whether the options name other members, which can repair the log.
     ///   - logger: gets messages about corrupted files.
+    ///   - host: applies the log while this thread reads it.
     ///   - onRead: is called for each read with the file, the offset, and the number of bytes.
     /// - Throws: `RecoveryError` if the node must not start.
     package init(
         node: NodeID, settings: JournalSettings, in directory: DataDirectory, namesPeers: Bool = true,
-        _ logger: Logger? = nil, onRead: @escaping (File, UInt64, Int) -> Void = { _, _, _ in }
+        _ logger: Logger? = nil, host: any ReplayHost = SingleThreadReplay(),
+        onRead: @escaping (File, UInt64, Int) -> Void = { _, _, _ in }
     ) throws(RecoveryError) {
         let storage = ObservedStorage(directory, onRead)
         let count = (try? Journal.snapshots(in: storage).count) ?? 0
-        let options = StartOptions(
+        var options = StartOptions(
             node: node, settings: settings, namesPeers: namesPeers,
             incarnationStep: Incarnation(.random(in: 1..<1 << 52)))
+        options.host = host
         try self.init(options, from: storage) { id throws(SnapshotError) in
             // Older snapshots are removed for it, so it must be on the disk, not only in the page cache.
             if count > 1 { directory.dropCache(of: .snapshot(id)) }

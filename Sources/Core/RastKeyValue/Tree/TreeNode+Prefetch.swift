@@ -22,6 +22,20 @@ extension TreeNode {
     func prefetchRecords(_ indexes: Range<Int>, bytes: Int = recordStartBytes) {
         for index in indexes { unsafe prefetchObject(referencedAt: records + index, bytes: bytes) }
     }
+
+    /// Prefetches the child in which the search for a key continues, and returns it. A leaf prefetches the
+    /// record that probably has the key, without reading it.
+    func prefetchNextStep(to key: KeyBytes) -> Unmanaged<TreeNode>? {
+        guard isLeaf else {
+            let index = unsafe search(key).index
+            prefetchChild(index)
+            return unsafe UnsafeRawPointer(children + index).load(as: Unmanaged<TreeNode>.self)
+        }
+        let head = unsafe key.head(at: prefixCount)
+        let index = unsafe TreeNode.countBelow(head, heads, count)
+        prefetchRecords(index..<min(index + 1, count))
+        return nil
+    }
 }
 
 /// Reads the reference as a plain address, because a retain would already wait for the object.

@@ -159,8 +159,7 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
     /// It first compares one head of each cache line. These loads do not wait for each other, unlike those of
     /// a binary search. Then it compares the heads within one line.
     @inline(__always)
-    private static func countBelow(_ head: UInt64, _ heads: UnsafeMutablePointer<UInt64>, _ count: Int) -> Int
-    {
+    static func countBelow(_ head: UInt64, _ heads: UnsafeMutablePointer<UInt64>, _ count: Int) -> Int {
         var lines = 0
         var i = 7
         while i < count {

@@ -42,6 +42,14 @@ public struct Replay: Sendable {
         if checkpoints.isCheckpoint(line.id.index) { checkpoints.add(store, in: format) }
         return reply
     }
+
+    /// See ``Store/takeMerge()``.
+    public mutating func takeMerge() -> MergeWork? { store.takeMerge() }
+
+    /// See ``Store/prefetch(keys:in:)``.
+    public func prefetch(keys: some Collection<Range<Int>>, in bytes: Span<UInt8>) {
+        store.prefetch(keys: keys, in: bytes)
+    }
 }
 
 extension Replica.RecoveredState {

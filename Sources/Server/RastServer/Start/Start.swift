@@ -185,7 +185,9 @@ extension Node {
     ) throws(StartFailure) -> RecoveredNode {
         let progress = StartProgress(of: RecoveredNode.bytesToRead(in: directory))
         let responder: StartResponder
+        let threads: ReplayThreads
         do throws(SystemError) {
+            threads = try ReplayThreads()
             responder = try StartResponder(
                 at: try source.duplicate(), node: configuration.node.rawValue,
                 limits: configuration.frontendSettings.requestLimits, progress)
@@ -199,7 +201,7 @@ extension Node {
         do throws(RecoveryError) {
             return try RecoveredNode(
                 node: configuration.node, settings: journalSettings(configuration), in: directory,
-                namesPeers: namesPeers, log
+                namesPeers: namesPeers, log, host: threads
             ) { file, offset, count in
                 progress.advance(by: count)
                 let now = monotonicNanoseconds()

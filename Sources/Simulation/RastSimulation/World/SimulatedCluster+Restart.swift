@@ -121,6 +121,7 @@ extension SimulatedCluster {
                 namesPeers: node.flags.peers.count > 1 || !node.flags.join.isEmpty,
                 incarnationStep: Incarnation(node.random.draw(1...1 << 51)))
             options.checkpointInterval = Self.checkpointInterval
+            options.host = DelayedReplay(seed: mix(world.now, node.id.rawValue))
             let recovered = try RecoveredNode(options, from: disk) { id throws(SnapshotError) in
                 try decodeSnapshot(id, of: node, from: disk)
             }

@@ -265,8 +265,7 @@ let package = Package(
             .unit, "Frontend",
             [
                 "RastFrontend", "RastLoop", "RastLocalNode", "RastService", "RastAPI", "RastAccess",
-                "RastHTTP",
-                "RastCollections",
+                "RastHTTP", "RastHTTP2", "RastCollections",
                 "RastWire", "RastKeyValue", "RastReplica", "RastSnapshot", "RaftCore", "TestSupport",
             ],
             exclude: ["malformed.requests"]),

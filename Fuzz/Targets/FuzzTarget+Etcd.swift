@@ -15,7 +15,7 @@ extension FuzzTarget {
                 let request = try? EtcdRequest(
                     call, body: body.span, limits: EtcdLimits(valueBytesMax: 1_024))
             else { continue }
-            for message in try execute(request, call, .json, &store) {
+            for message in try execute(request, in: body, call, .json, &store) {
                 var scanner = JSONScanner()
                 let isValid = (try? scanner.skipValue(in: message.span)) != nil
                 try expect(isValid, "not JSON: \(String(decoding: message, as: UTF8.self))")
@@ -25,13 +25,15 @@ extension FuzzTarget {
     }
 
     func execute(
-        _ request: EtcdRequest, _ call: EtcdCall, _ coding: EtcdCoding, _ store: inout Store
+        _ request: EtcdRequest, in body: [UInt8], _ call: EtcdCall, _ coding: EtcdCoding, _ store: inout Store
     ) throws(Contradiction) -> [[UInt8]] {
         let header = EtcdResponses(coding, cluster: 1, member: 1, term: 1, revision: store.revision)
         var command: [UInt8] = []
         var expected: Reply?
         switch request {
-        case .get(let key, _): return [header.range(store.record(key.span))]
+        case .get(let key, _):
+            let key = key.array(in: body.span)
+            return [header.range(store.record(key.span)).joined]
         case .watch(let commands):
             return commands.map { command in
                 guard case .create(let watch) = command else { return header.progress() }
@@ -45,6 +47,7 @@ extension FuzzTarget {
                 transaction, answerBytesMax: Transaction.answerBytesMax, scansMax: Transaction.scansMax)
             Command.append(transaction, at: .zero, to: &command)
         case .put(let key, let value, let lifetime):
+            let (key, value) = (key.array(in: body.span), value.array(in: body.span))
             Command.appendPut(
                 key: key.span, value: value.span, contentType: Span(), precondition: .none,
                 lifetime: lifetime,

@@ -17,7 +17,7 @@ extension FuzzTarget {
                 let request = try? EtcdRequest(
                     call, body: body.span, coding: .protobuf, limits: EtcdLimits(valueBytesMax: 1_024))
             else { continue }
-            for response in try execute(request, call, .protobuf, &store) {
+            for response in try execute(request, in: body, call, .protobuf, &store) {
                 var unread = response[...]
                 repeat {
                     let length = unread.prefix(5).reduce(0) { $0 << 8 | Int($1) }

@@ -8,3 +8,8 @@ extern void nghttp2_option_set_glitch_rate_limit(nghttp2_option *option, uint64_
 static inline void rast_nghttp2_allow_glitches(nghttp2_option *option) {
     if (nghttp2_option_set_glitch_rate_limit) nghttp2_option_set_glitch_rate_limit(option, 1ULL << 62, 1 << 30);
 }
+
+extern void __asan_init(void) __attribute__((weak));
+
+/// Whether the process runs with AddressSanitizer.
+static inline int rast_has_address_sanitizer(void) { return __asan_init != 0; }

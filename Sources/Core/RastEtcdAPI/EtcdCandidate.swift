@@ -175,13 +175,14 @@ extension EtcdReader {
         }
         let lifetime = try Lifetime(etcdLease: fields.lease)
         if call == .lock || call == .campaign {
-            try limits.check(key: candidate.prefix + String(Int64.min, radix: 16).utf8, value: fields.value)
+            let keyBytesMax = candidate.prefix.count + String(Int64.min, radix: 16).utf8.count
+            try limits.check(keyBytes: keyBytesMax, valueBytes: fields.value.count)
             return .enqueue(candidate)
         }
         guard call == .unlock || fields.hasLeader else {
             throw EtcdError(.unknown, "\"leader\" field must be provided")
         }
-        try limits.check(key: fields.key, value: fields.value)
+        try limits.check(keyBytes: fields.key.count, valueBytes: fields.value.count)
         let keys = EtcdKeys(key: fields.key)
         if call == .unlock { return .write(Transaction(then: [keys.deletion])) }
         let isSame = Comparison(range: keys.range, .number(.createdRevision, .eq, fields.created))

@@ -37,12 +37,12 @@ public struct EtcdLimits: Sendable {
     /// The maximum number of comparisons and operations in a transaction and all its nested ones.
     var itemsMax: Int { max(Transaction.operationsMax, 3 * operationsMax) }
 
-    func check(key: [UInt8], value: [UInt8]) throws(EtcdError) {
-        guard !key.isEmpty else { throw .missingKey }
-        guard key.count <= Command.keyBytesMax else {
+    func check(keyBytes: Int, valueBytes: Int) throws(EtcdError) {
+        guard keyBytes > 0 else { throw .missingKey }
+        guard keyBytes <= Command.keyBytesMax else {
             throw EtcdError(
                 .invalidArgument, "the key is too long: the limit is \(Command.keyBytesMax) bytes")
         }
-        guard value.count <= valueBytesMax else { throw .tooLarge }
+        guard valueBytes <= valueBytesMax else { throw .tooLarge }
     }
 }

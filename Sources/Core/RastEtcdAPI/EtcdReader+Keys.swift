@@ -13,18 +13,14 @@ struct EtcdKeys {
         _ reader: inout EtcdReader, numbers: (key: UInt64, end: UInt64) = (1, 2), _ body: Span<UInt8>
     ) throws(EtcdError) -> Bool {
         if reader.isField(numbers.key, "key", in: body) {
-            key = try reader.bytes(body)
+            key = try reader.key(body).array(in: body)
         } else if reader.isField(numbers.end, "range_end", "rangeEnd", in: body) {
-            end = try reader.bytes(body)
+            end = try reader.key(body).array(in: body)
         } else {
             return false
         }
-        // No stored key is longer, so further bytes decide nothing. They would only enlarge the entry.
-        if key.count > Self.bytesMax { key = Array(key.prefix(Self.bytesMax)) }
-        if end.count > Self.bytesMax { end = Array(end.prefix(Self.bytesMax)) }
         return true
     }
-    private static let bytesMax = Command.keyBytesMax + 1
 
     /// An end of one zero byte means no end.
     var range: KeyRange {
@@ -39,7 +35,8 @@ struct EtcdKeys {
 
 /// A request for a range, before it is known to be more than the read of one key.
 struct EtcdRange {
-    var keys = EtcdKeys()
+    var key = EtcdBytes.empty
+    var end = EtcdBytes.empty
     var options = RangeQuery(.all)
     var revision: Int64 = 0
     var isSerializable = false
@@ -51,38 +48,41 @@ struct EtcdRange {
         return options.created != all || options.modified != all
     }
 
-    var isPlainKey: Bool { keys.end.isEmpty && options == RangeQuery(.all) }
+    var isPlainKey: Bool { end.isEmpty && options == RangeQuery(.all) }
 
-    var step: Transaction.Step {
+    func step(in body: Span<UInt8>) -> Transaction.Step {
         var query = options
-        query.range = keys.range
+        query.range = EtcdKeys(key: key.array(in: body), end: end.array(in: body)).range
         return .select(query)
     }
 }
 
 /// A request to store a value, alone or in a transaction.
 struct EtcdPut {
-    var key: [UInt8] = []
-    var value: [UInt8] = []
+    var key = EtcdBytes.empty
+    var value = EtcdBytes.empty
     var lifetime = Lifetime.unbounded
     var hasPrevious = false
     var keepsValue = false
     var keepsLease = false
 
     /// Whether the command `put` can express it.
-    private var isPlain: Bool { !keepsValue && !keepsLease && isUTF8(key.span) }
+    private func isPlain(in body: Span<UInt8>) -> Bool {
+        !keepsValue && !keepsLease && key.withSpan(in: body) { isUTF8($0) }
+    }
 
-    var step: Transaction.Step {
+    func step(in body: Span<UInt8>) -> Transaction.Step {
+        let (key, value) = (key.array(in: body), value.array(in: body))
         let step: Transaction.Step =
-            isPlain
+            isPlain(in: body)
             ? .put(key: key, value: value, contentType: [], lifetime: lifetime)
             : .update(key: key, value: keepsValue ? nil : value, lifetime: keepsLease ? nil : lifetime)
         return hasPrevious ? .withPrevious(step) : step
     }
 
-    var request: EtcdRequest {
-        let isAlone = isPlain && !hasPrevious && key.count <= Command.shortKeyBytesMax
-        return isAlone ? .put(key: key, value: value, lifetime) : .write(Transaction(then: [step]))
+    func request(in body: Span<UInt8>) -> EtcdRequest {
+        let isAlone = isPlain(in: body) && !hasPrevious && key.count <= Command.shortKeyBytesMax
+        return isAlone ? .put(key: key, value: value, lifetime) : .write(Transaction(then: [step(in: body)]))
     }
 }
 
@@ -95,13 +95,22 @@ extension EtcdReader {
         ("VALUE", .value),
     ]
 
+    /// Reads a key to look for, or the end of a range.
+    fileprivate mutating func key(_ body: Span<UInt8>) throws(EtcdError) -> EtcdBytes {
+        // No stored key is longer, so further bytes decide nothing. They would only enlarge the entry.
+        try content(body).prefix(Command.keyBytesMax + 1)
+    }
+
     mutating func range(_ body: Span<UInt8>) throws(EtcdError) -> EtcdRange {
         var range = EtcdRange()
         var isDescending: Bool?
         var (limit, isCount) = (Int64(0), false)
         try message(body) { reader throws(EtcdError) in
-            if try range.keys.read(&reader, body) { return true }
-            if reader.isField(7, "serializable", in: body) {
+            if reader.isField(1, "key", in: body) {
+                range.key = try reader.key(body)
+            } else if reader.isField(2, "range_end", "rangeEnd", in: body) {
+                range.end = try reader.key(body)
+            } else if reader.isField(7, "serializable", in: body) {
                 range.isSerializable = try reader.boolean()
             } else if reader.isField(5, "sort_order", "sortOrder", in: body) {
                 isDescending = try reader.choice(Self.orders, body)
@@ -120,7 +129,7 @@ extension EtcdReader {
             }
             return true
         }
-        guard !range.keys.key.isEmpty else { throw .missingKey }
+        guard !range.key.isEmpty else { throw .missingKey }
         range.options.isDescending = isDescending ?? false
         range.hasCustomOrder = isDescending == true || isDescending != nil && range.options.sortField != .key
         if range.revision > 0 { range.options.revision = Revision(clamping: range.revision) }
@@ -156,9 +165,9 @@ extension EtcdReader {
         var lease: Int64 = 0
         try message(body) { reader throws(EtcdError) in
             if reader.isField(1, "key", in: body) {
-                put.key = try reader.bytes(body)
+                put.key = try reader.content(body)
             } else if reader.isField(2, "value", in: body) {
-                put.value = try reader.bytes(body)
+                put.value = try reader.content(body)
             } else if reader.isField(3, "lease", in: body) {
                 lease = try reader.integer(body)
             } else if reader.isField(4, "prev_kv", "prevKv", in: body) {
@@ -172,7 +181,7 @@ extension EtcdReader {
             }
             return true
         }
-        try limits.check(key: put.key, value: put.value)
+        try limits.check(keyBytes: put.key.count, valueBytes: put.value.count)
         if put.keepsValue, !put.value.isEmpty {
             throw EtcdError(.invalidArgument, "etcdserver: value is provided")
         }

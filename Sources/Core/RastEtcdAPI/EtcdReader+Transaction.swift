@@ -45,11 +45,11 @@ extension EtcdReader {
         try message(body) { reader throws(EtcdError) in
             let isSecond = step != nil
             if reader.isField(2, "request_put", "requestPut", in: body) {
-                step = try reader.put(body).step
+                step = try reader.put(body).step(in: body)
             } else if reader.isField(1, "request_range", "requestRange", in: body) {
                 let range = try reader.range(body)
                 if !range.isSerializable { reader.needsLinearizableRead = true }
-                step = range.step
+                step = range.step(in: body)
             } else if reader.isField(3, "request_delete_range", "requestDeleteRange", in: body) {
                 step = try reader.deleteRange(body)
             } else if reader.isField(4, "request_txn", "requestTxn", in: body) {

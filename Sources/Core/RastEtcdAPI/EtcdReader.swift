@@ -94,7 +94,12 @@ struct EtcdReader {
     // Values ----------------------------------------------------------------------------------------------
 
     mutating func bytes(_ body: Span<UInt8>) throws(EtcdError) -> [UInt8] {
-        let bytes = coding == .protobuf ? try text(body) : try json.bytes(body)
+        try content(body).array(in: body)
+    }
+
+    /// Reads a key or a value without copying it.
+    mutating func content(_ body: Span<UInt8>) throws(EtcdError) -> EtcdBytes {
+        let bytes: EtcdBytes = coding == .protobuf ? .inBody(try delimited()) : .decoded(try json.bytes(body))
         contentBytes += bytes.count
         guard contentBytes <= limits.contentBytesMax else { throw .tooLarge }
         return bytes
@@ -102,8 +107,7 @@ struct EtcdReader {
 
     func text(_ body: Span<UInt8>) throws(EtcdError) -> [UInt8] {
         guard coding == .protobuf else { return try json.text(body) }
-        let range = try delimited()
-        return unsafe body.withUnsafeBufferPointer { unsafe Array(UnsafeBufferPointer(rebasing: $0[range])) }
+        return EtcdBytes.inBody(try delimited()).array(in: body)
     }
 
     func boolean() throws(EtcdError) -> Bool { coding == .protobuf ? try varint() != 0 : try json.boolean() }

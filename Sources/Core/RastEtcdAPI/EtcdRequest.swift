@@ -4,11 +4,11 @@ public import RastAccess
 public import RastKeyValue
 
 public enum EtcdRequest: Sendable {
-    case get(key: [UInt8], isSerializable: Bool)
+    case get(key: EtcdBytes, isSerializable: Bool)
     /// A transaction that only reads, and so needs no entry in the log.
     case query(Transaction, isSerializable: Bool)
     /// A put that needs no transaction, and so takes a third of the time to apply.
-    case put(key: [UInt8], value: [UInt8], Lifetime)
+    case put(key: EtcdBytes, value: EtcdBytes, Lifetime)
     case write(Transaction)
     case compact(before: Revision)
     case grant(lease: UInt64?, ttlMilliseconds: UInt64)
@@ -61,11 +61,11 @@ public enum EtcdRequest: Sendable {
         }
     }
 
-    /// The rights that it needs.
-    public var permissions: [Permission] {
+    /// The rights that it needs. `body` is the one from which it was parsed.
+    public func permissions(in body: Span<UInt8>) -> [Permission] {
         switch self {
-        case .get(let key, _): [.key(key, .read)]
-        case .put(let key, _, _): [.key(key, .write)]
+        case .get(let key, _): [.key(key.array(in: body), .read)]
+        case .put(let key, _, _): [.key(key.array(in: body), .write)]
         case .query(let transaction, _), .write(let transaction): Permission.all(of: transaction)
         case .grant, .revoke, .keepAlive, .timeToLive: [.leases]
         case .compact, .leases, .hash: [.admin]
@@ -84,8 +84,8 @@ extension EtcdReader {
         switch call {
         case .range:
             let range = try range(body)
-            if range.isPlainKey { return .get(key: range.keys.key, isSerializable: range.isSerializable) }
-            return .query(Transaction(then: [range.step]), isSerializable: range.isSerializable)
+            if range.isPlainKey { return .get(key: range.key, isSerializable: range.isSerializable) }
+            return .query(Transaction(then: [range.step(in: body)]), isSerializable: range.isSerializable)
         case .rangeStream:
             let range = try range(body)
             if range.hasCustomOrder {
@@ -94,13 +94,13 @@ extension EtcdReader {
             if range.hasFilter {
                 throw EtcdError(.unimplemented, "RangeStream does not support revision filters")
             }
-            return .query(Transaction(then: [range.step]), isSerializable: range.isSerializable)
+            return .query(Transaction(then: [range.step(in: body)]), isSerializable: range.isSerializable)
         case .transaction:
             let transaction = try transaction(body)
             guard transaction.isReadOnly else { return .write(transaction) }
             let hasRanges = !transaction.then.isEmpty || !transaction.otherwise.isEmpty
             return .query(transaction, isSerializable: hasRanges && !needsLinearizableRead)
-        case .put: return try put(body).request
+        case .put: return try put(body).request(in: body)
         case .deleteRange: return .write(Transaction(then: [try deleteRange(body)]))
         case .compaction: return try compaction(body)
         case .grant, .revoke, .timeToLive: return try lease(call, body)

@@ -3,9 +3,9 @@ public import RastAPI
 public import RastKeyValue
 
 extension EtcdResponses {
-    /// The response to a range of one key.
-    public func range(_ record: Record?) -> [UInt8] {
-        message(capacity: (record?.byteCount ?? 0) / 3 * 4) {
+    /// The response to a range of one key. It uses the memory of `buffer`, which must be empty.
+    public func range(_ record: Record?, in buffer: consuming [UInt8] = []) -> PartedText {
+        parts(capacity: (record?.byteCount ?? 0) / 3 * 4, in: buffer) {
             guard let record else { return }
             $0.array("kvs", CollectionOfOne(record)) { $0.field(2, nil, $1) }
             $0.field(4, "count", 1)
@@ -17,22 +17,26 @@ extension EtcdResponses {
         try parts(to: call, reply).joined
     }
 
-    /// The same response in parts.
-    public func parts(to call: EtcdCall, _ reply: Reply) throws(EtcdError) -> PartedText {
+    /// The same response in parts. It may use the memory of `buffer`, which must be empty.
+    public func parts(
+        to call: EtcdCall, _ reply: Reply, in buffer: consuming [UInt8] = []
+    ) throws(EtcdError) -> PartedText {
         switch reply {
-        case .transacted(let transaction): return try parts(to: call, transaction)
+        case .transacted(let transaction): return try parts(to: call, transaction, in: buffer)
         case .granted(let lease, let milliseconds):
-            return parts {
+            return parts(in: buffer) {
                 $0.field(2, "ID", lease: lease)
                 $0.field(3, "TTL", milliseconds / 1_000)
             }
-        case .written, .revoked, .none: return parts { _ in }
+        case .written, .revoked, .none: return parts(in: buffer) { _ in }
         case .failed(.keyAndLeaseNotFound, _) where call == .put: throw .leaseNotFound
         default: throw EtcdError(reply)
         }
     }
 
-    private func parts(to call: EtcdCall, _ reply: TransactionReply) throws(EtcdError) -> PartedText {
+    private func parts(
+        to call: EtcdCall, _ reply: TransactionReply, in buffer: consuming [UInt8]
+    ) throws(EtcdError) -> PartedText {
         if call == .proclaim, !reply.succeeded { throw EtcdError(.unknown, "election: not leader") }
         if call == .proclaim || call == .resign || call == .unlock { return parts { _ in } }
         if call == .rangeStream, case .selected(let selection) = reply.results.first {
@@ -47,7 +51,7 @@ extension EtcdResponses {
         }
         let after = reply.revision.rawValue
         var shown = reply.results.contains(where: \.isChange) ? after - 1 : after
-        return parts { message in
+        return parts(in: buffer) { message in
             if call == .transaction { return message.branch(reply.succeeded, reply.results, &shown, after) }
             for result in reply.results { message.fields(of: result) }
         }

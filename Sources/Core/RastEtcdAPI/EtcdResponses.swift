@@ -27,21 +27,16 @@ public struct EtcdResponses: Equatable, Sendable {
         return header
     }
 
-    func write(to writer: inout EtcdWriter) {
-        writer.object(1, "header") {
-            $0.field(1, "cluster_id", cluster)
-            $0.field(2, "member_id", member)
-            $0.field(3, "revision", revision.rawValue)
-            $0.field(4, "raft_term", term)
-        }
-    }
+    func write(to writer: inout EtcdWriter) { writer.header(self) }
 
     func message(capacity: Int = 0, _ fields: (inout EtcdWriter) -> Void) -> [UInt8] {
         parts(capacity: capacity, fields).joined
     }
 
-    func parts(capacity: Int = 0, _ fields: (inout EtcdWriter) -> Void) -> PartedText {
-        EtcdWriter.parts(coding, capacity: 256 + capacity) {
+    func parts(
+        capacity: Int = 0, in buffer: consuming [UInt8] = [], _ fields: (inout EtcdWriter) -> Void
+    ) -> PartedText {
+        EtcdWriter.parts(coding, capacity: 256 + capacity, in: buffer) {
             write(to: &$0)
             fields(&$0)
         }

@@ -21,10 +21,12 @@ struct EtcdWriter {
         parts(coding, capacity: capacity, fields).joined
     }
 
+    /// The message uses the memory of `buffer`, which must be empty.
     static func parts(
-        _ coding: EtcdCoding, capacity: Int = 512, _ fields: (inout EtcdWriter) -> Void
+        _ coding: EtcdCoding, capacity: Int = 512, in buffer: consuming [UInt8] = [],
+        _ fields: (inout EtcdWriter) -> Void
     ) -> PartedText {
-        var writer = EtcdWriter(coding: coding)
+        var writer = EtcdWriter(coding: coding, out: PartedText(buffer))
         writer.out.bytes.reserveCapacity(capacity)
         guard coding == .protobuf else {
             writer.object(0, nil, fields)
@@ -195,10 +197,7 @@ struct EtcdWriter {
     mutating func field(_ number: UInt8, _ name: StaticString?, _ bytes: Span<UInt8>) {
         if bytes.isEmpty { return }
         guard coding == .json else {
-            return out.bytes.append(capacity: 11 + bytes.count) {
-                $0.write(field: number, length: bytes.count)
-                $0.write(bytes: bytes)
-            }
+            return out.bytes.append(capacity: 11 + bytes.count) { $0.write(field: number, bytes: bytes) }
         }
         begin(name, "\"")
         out.bytes.append(base64: bytes)
@@ -215,8 +214,31 @@ struct EtcdWriter {
         out.bytes.append(jsonText: text)
     }
 
+    /// Writes the header, with which every response begins.
+    mutating func header(_ header: EtcdResponses) {
+        let (cluster, member, term) = (header.cluster, header.member, header.term)
+        let revision = header.revision.rawValue
+        guard coding == .protobuf else {
+            return object(1, "header") {
+                $0.field(1, "cluster_id", cluster)
+                $0.field(2, "member_id", member)
+                $0.field(3, "revision", revision)
+                $0.field(4, "raft_term", term)
+            }
+        }
+        let length = fieldBytes(cluster) + fieldBytes(member) + fieldBytes(revision) + fieldBytes(term)
+        out.bytes.append(capacity: 2 + length) {
+            $0.write(field: 1, length: length)
+            $0.write(field: 1, varint: cluster)
+            $0.write(field: 2, varint: member)
+            $0.write(field: 3, varint: revision)
+            $0.write(field: 4, varint: term)
+        }
+    }
+
     mutating func field(_ number: UInt8, _ name: StaticString?, _ record: Record, hasValue: Bool = true) {
-        func fields(_ pair: inout EtcdWriter) {
+        guard coding == .json else { return append(record, as: number, hasValue: hasValue) }
+        object(number, name) { pair in
             record.withKey { pair.field(1, "key", $0) }
             pair.field(2, "create_revision", record.createdRevision.rawValue)
             pair.field(3, "mod_revision", record.revision.rawValue)
@@ -224,15 +246,27 @@ struct EtcdWriter {
             if hasValue { record.withValue { pair.field(5, "value", $0) } }
             pair.field(6, "lease", lease: record.lease)
         }
-        guard coding == .protobuf else { return object(number, name, fields) }
-        // With the length in advance, no value is moved for it.
-        func size(_ value: UInt64) -> Int { value == 0 ? 0 : 1 + varintBytes(value) }
+    }
+
+    /// Writes a record in protobuf. With the length in advance, no value is moved for it.
+    private mutating func append(_ record: Record, as number: UInt8, hasValue: Bool) {
         let valueCount = hasValue ? record.valueCount : 0
+        let (created, revision) = (record.createdRevision.rawValue, record.revision.rawValue)
+        let (version, lease) = (record.version, record.lease)
+        let contentBytes =
+            fieldBytes(UInt64(record.keyCount)) + record.keyCount + fieldBytes(UInt64(valueCount))
+            + valueCount
         let length =
-            size(UInt64(record.keyCount)) + record.keyCount + size(record.createdRevision.rawValue)
-            + size(record.revision.rawValue) + size(record.version) + size(UInt64(valueCount)) + valueCount
-            + size(record.lease)
-        out.bytes.append(capacity: 11) { $0.write(field: number, length: length) }
-        fields(&self)
+            contentBytes + fieldBytes(created) + fieldBytes(revision) + fieldBytes(version)
+            + fieldBytes(lease)
+        out.bytes.append(capacity: 11 + length) { out in
+            out.write(field: number, length: length)
+            record.withKey { out.write(field: 1, bytes: $0) }
+            out.write(field: 2, varint: created)
+            out.write(field: 3, varint: revision)
+            out.write(field: 4, varint: version)
+            if hasValue { record.withValue { out.write(field: 5, bytes: $0) } }
+            out.write(field: 6, varint: lease)
+        }
     }
 }

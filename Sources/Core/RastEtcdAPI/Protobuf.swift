@@ -58,6 +58,9 @@ struct ProtobufField {
 /// The bytes that a varint takes.
 func varintBytes(_ number: UInt64) -> Int { (70 - (number | 1).leadingZeroBitCount) / 7 }
 
+/// The bytes that ``RastHTTP/BufferWriter/write(field:varint:)`` writes.
+func fieldBytes(_ number: UInt64) -> Int { number == 0 ? 0 : 1 + varintBytes(number) }
+
 extension BufferWriter {
     @inline(__always)
     mutating func write(varint number: UInt64) {
@@ -82,5 +85,13 @@ extension BufferWriter {
     mutating func write(field: UInt8, length: Int) {
         write(byte: field << 3 | 2)
         write(varint: UInt64(length))
+    }
+
+    /// Writes such a field with these bytes, unless there are none.
+    @inline(__always)
+    mutating func write(field: UInt8, bytes: Span<UInt8>) {
+        if bytes.isEmpty { return }
+        write(field: field, length: bytes.count)
+        write(bytes: bytes)
     }
 }

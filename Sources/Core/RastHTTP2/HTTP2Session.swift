@@ -18,6 +18,7 @@ internal import RastHTTP
     public private(set) var hasGoneAway = false
 
     private(set) var raw: OpaquePointer?
+    private let pool: UnsafeMutablePointer<BlockPool>
     var events: [HTTP2Event] = []
     private var eventsTaken = 0
     var fields = RequestFields()
@@ -46,6 +47,8 @@ internal import RastHTTP
 
     /// Nil without memory.
     public init?() {
+        unsafe pool = .allocate(capacity: 1)
+        unsafe pool.initialize(to: BlockPool())
         var (option, session): (OpaquePointer?, OpaquePointer?)
         guard unsafe nghttp2_option_new(&option) == 0 else { return nil }
         defer { unsafe nghttp2_option_del(option) }
@@ -60,7 +63,15 @@ internal import RastHTTP
         guard let callbacks = unsafe Self.makeCallbacks() else { return nil }
         defer { unsafe nghttp2_session_callbacks_del(callbacks) }
         let owner = unsafe Unmanaged.passUnretained(self).toOpaque()
-        guard unsafe nghttp2_session_server_new2(&session, callbacks, owner, option) == 0 else { return nil }
+        var allocator = unsafe BlockPool.allocator(of: pool)
+        // The sanitizer must see each block with its exact size and lifetime.
+        let result =
+            if rast_has_address_sanitizer() != 0 {
+                unsafe nghttp2_session_server_new2(&session, callbacks, owner, option)
+            } else {
+                unsafe nghttp2_session_server_new3(&session, callbacks, owner, option, &allocator)
+            }
+        guard result == 0 else { return nil }
         unsafe raw = session
         // Without the second setting, the library keeps a tree of priorities, in which a frame can take as
         // long as there are streams (RFC 9218 §2.1).
@@ -73,7 +84,11 @@ internal import RastHTTP
         writeFrames()
     }
 
-    deinit { unsafe nghttp2_session_del(raw) }
+    deinit {
+        unsafe pool.pointee.limit(to: 0)
+        unsafe nghttp2_session_del(raw)
+        unsafe pool.deinitialize(count: 1).deallocate()
+    }
 
     /// Whether the connection is to be closed after ``output``.
     public var isOver: Bool {
@@ -82,6 +97,13 @@ internal import RastHTTP
 
     /// The memory of an incomplete head.
     public var bytesHeld: Int { fields.bytesHeld }
+
+    /// The memory that the library has freed, and that is kept for further streams. It depends on the
+    /// library's version, so no decision may depend on it.
+    public var spareBytes: Int { unsafe pool.pointee.bytes }
+
+    /// Sets the limit of ``spareBytes``, which is 0 at first.
+    public func keepSpareBytes(upTo bytesMax: Int) { unsafe pool.pointee.limit(to: bytesMax) }
 
     // Receiving -------------------------------------------------------------------------------------------
 
@@ -113,6 +135,16 @@ internal import RastHTTP
         }
         eventsTaken += 1
         return events[eventsTaken - 1]
+    }
+
+    /// Replaces the contents of `head` with the head of a stream. Returns false if they are equal already.
+    public func update(_ head: inout [UInt8], from start: StreamStart) -> Bool {
+        let all = heads
+        let new = all.span.extracting(start.head)
+        if head.span.hasSameBytes(as: new) { return false }
+        head.removeAll(keepingCapacity: true)
+        head.append(capacity: new.count) { $0.write(bytes: new) }
+        return true
     }
 
     // The connection's life -------------------------------------------------------------------------------
@@ -153,7 +185,7 @@ internal import RastHTTP
     var isUsable: Bool { !hasFailed }
 
     /// Other errors concern a stream that has ended meanwhile.
-    func check(_ result: Int32) { if nghttp2_is_fatal(result) != 0 { hasFailed = true } }
+    func check(_ result: Int32) { if result < 0, nghttp2_is_fatal(result) != 0 { hasFailed = true } }
 
     func writeFrames() {
         var frame: UnsafePointer<UInt8>?
@@ -170,5 +202,20 @@ internal import RastHTTP
     func append(_ bytes: UnsafePointer<UInt8>?, _ count: Int) {
         let bytes = unsafe UnsafeBufferPointer(start: bytes, count: count)
         output.append(capacity: count) { unsafe $0.write(bytes: bytes.span) }
+    }
+}
+
+extension Span<UInt8> {
+    /// Compares eight bytes at a time. Heads contain tokens, so it does not stop at the first difference.
+    fileprivate func hasSameBytes(as other: Span<UInt8>) -> Bool {
+        guard count == other.count else { return false }
+        var difference: UInt64 = 0
+        for word in 0..<count / 8 {
+            difference |=
+                unsafe bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: word &* 8, as: UInt64.self)
+                ^ other.bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: word &* 8, as: UInt64.self)
+        }
+        for index in count / 8 * 8..<count { difference |= UInt64(self[index] ^ other[index]) }
+        return difference == 0
     }
 }

@@ -5,7 +5,7 @@ internal import RastHTTP
 ///
 /// These checks replace the library's, which refuse the `:authority` of some of etcd's clients. They leave no
 /// way to end a line, so the parser of HTTP/1.1 sees exactly these fields, and checks the rest.
-struct RequestFields {
+struct RequestFields: ~Copyable {
     /// The values of the pseudo-fields, and then the lines of the others.
     private var bytes: [UInt8] = []
     private var method: Range<Int>?
@@ -127,12 +127,8 @@ struct RequestFields {
         if value.isEmpty { return true }
         func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 }
         if isBlank(value[0]) || isBlank(value[value.count - 1]) { return false }
-        var offset = controlOffset(value, from: 0)
-        while offset < value.count {
-            if value[offset] == 0 || value[offset] == 0x0A || value[offset] == 0x0D { return false }
-            offset = controlOffset(value, from: offset + 1)
-        }
-        return true
+        return !value.mayEndLine
+            || value.indices.allSatisfy { value[$0] != 0 && value[$0] != 0x0A && value[$0] != 0x0D }
     }
 
     /// A timeout of gRPC; nil if it is malformed, or longer than a century.
@@ -206,6 +202,25 @@ extension Span<UInt8> {
             number = number * 10 + Int(self[index] - 0x30)
         }
         return number
+    }
+
+    /// False only if no byte is a carriage return or below it. The words that it reads overlap at the end.
+    fileprivate var mayEndLine: Bool {
+        func marks(_ word: UInt64) -> UInt64 { (word &- 0x0E0E_0E0E_0E0E_0E0E) & ~word }
+        func word<Word: BitwiseCopyable>(at offset: Int, as _: Word.Type) -> Word {
+            unsafe bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: Word.self)
+        }
+        var found: UInt64
+        if count >= 8 {
+            found = marks(word(at: count &- 8, as: UInt64.self))
+            for index in 0..<(count &- 1) / 8 { found |= marks(word(at: index &* 8, as: UInt64.self)) }
+        } else if count >= 4 {
+            let (first, last) = (word(at: 0, as: UInt32.self), word(at: count &- 4, as: UInt32.self))
+            found = marks(UInt64(first) << 32 | UInt64(last))
+        } else {
+            return true
+        }
+        return found & 0x8080_8080_8080_8080 != 0
     }
 
     fileprivate var isUnusedByGRPC: Bool {

@@ -38,12 +38,14 @@ struct EtcdStore {
         do throws(EtcdError) {
             var command: [UInt8] = []
             switch try Self.request(call, text) {
-            case .get(let key, _): return Self.brief(header.range(store.record(key.span)))
+            case .get(.decoded(let key), _): return Self.brief(header.range(store.record(key.span)).joined)
             case .query(let query, _):
                 return Self.brief(
                     try header.response(to: call, store.evaluate(query, answerBytesMax: .max, scansMax: .max))
                 )
             case .put(let key, let value, let lifetime):
+                // JSON refers to no bytes of its body.
+                let (key, value) = (key.array(in: Span()), value.array(in: Span()))
                 Command.appendPut(
                     key: key.span, value: value.span, contentType: Span(), precondition: .none,
                     lifetime: lifetime,

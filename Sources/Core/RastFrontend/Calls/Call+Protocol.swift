@@ -30,9 +30,10 @@ extension Call {
     ) throws(Refusal) {
         let (bytes, range) = (message.bytes.bytes, message.bytes.range)
         if message.isGRPC {
+            let milliseconds = millisecondsLeft(at: now)
             request = try Request(
                 grpc: message.head, in: bytes.span.extracting(range), limits: limits.requests,
-                within: millisecondsLeft(at: now))
+                within: milliseconds)
         } else {
             request = try Request(
                 message.head, in: bytes.span.extracting(range),
@@ -42,7 +43,7 @@ extension Call {
 
     /// The time until the client's own deadline; 0 without one. A forwarded call has only a long one, or
     /// that of a possible bulk write.
-    func millisecondsLeft(at now: UInt64) -> UInt64 {
+    mutating func millisecondsLeft(at now: UInt64) -> UInt64 {
         guard isFromPeer else { return expiresAt == .max ? 0 : (max(expiresAt, now) - now) / 1_000_000 + 1 }
         return message.field(named: "rast-timeout").flatMap { UInt64(String(decoding: $0, as: UTF8.self)) }
             ?? 0
@@ -94,9 +95,20 @@ extension Call {
     /// Appends a response that needs no writer, as most of gRPC. Returns nil for any other.
     mutating func append(bare response: Response) -> Int? {
         guard speaksGRPC, case .message(let message, _) = response else { return nil }
-        sink.buffer.append(whole: message.joined)
+        let bytes = message.joined
+        if sink.isEmpty, sink.buffer.bytes.isEmpty, bytes.capacity <= HTTP2Stream.smallBytesMax {
+            // As the sink's own buffer, its memory is kept for the next response.
+            sink.buffer.bytes = bytes
+        } else {
+            sink.buffer.append(whole: bytes)
+        }
         stream?.end = .success
         return 200
+    }
+
+    /// Takes the memory of an empty sink, for a message that ``append(bare:)`` puts back.
+    mutating func takeSpareBuffer() -> [UInt8] {
+        speaksGRPC && sink.buffer.bytes.isEmpty ? exchange(&sink.buffer.bytes, with: []) : []
     }
 
     mutating func append(_ response: Response, _ writer: ResponseWriter) -> Int {

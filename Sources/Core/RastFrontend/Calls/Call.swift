@@ -15,6 +15,9 @@ typealias CallID = SlotToken
 ///
 /// An HTTP/1.1 connection uses one call for all its requests. A forwarded request has a call of its own, and
 /// so has each open stream of HTTP/2.
+///
+/// A call takes almost 1 KiB, and the compiler copies all of it for a method that is neither inlined nor
+/// `mutating`. So some methods that every request uses are `mutating`, although they change nothing.
 struct Call: ~Copyable {
     /// The state of the other end, which outlasts a request.
     struct Sender {

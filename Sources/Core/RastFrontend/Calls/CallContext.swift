@@ -70,9 +70,12 @@ internal import RastWire
         nonmutating set { call.handler = newValue }
     }
 
+    /// A handler that has no request.
+    var unaryHandler: EtcdUnaryCall { call.stream?.unaryHandler ?? EtcdUnaryCall() }
+
     // The node --------------------------------------------------------------------------------------------
 
-    var service: ServiceState { @inline(__always) get { calls.service } }
+    var service: ServiceState { @inline(__always) _read { yield calls.service } }
     var settings: FrontendSettings { @inline(__always) get { calls.settings } }
     var connectionsMax: Int { calls.connectionsMax }
     var access: AccessControl { calls.access }
@@ -148,6 +151,9 @@ internal import RastWire
     func respond(_ response: ForwardedResponse) { calls.respond(id, response) }
     /// Has another thread make the response.
     func respond(_ response: BackgroundResponse) { response.begin(id, &calls) }
+
+    /// An empty buffer for a message, with the memory of an earlier response if there is one.
+    func takeSpareBuffer() -> [UInt8] { call.takeSpareBuffer() }
 
     func refuse(_ refusal: Refusal) { calls.refuse(id, refusal) }
     func fail(_ failure: ServiceFailure) { calls.fail(id, failure) }

@@ -84,12 +84,16 @@ extension CallTable {
         if calls[id].isFromPeer { return }
         guard calls[id].message.hasHead else { return responses.uncounted.append((nil, .other, status, 0)) }
         let duration = now - calls[id].startedAt
-        let route = calls[id].route
+        let route = calls[id].hasRequest ? calls[id].request.route : uncheckedRoute(id)
         responses.uncounted.append((route, calls[id].message.head.method, status, duration))
         if route == observer.route { withCall(id) { [observer] in observer.note(status, $0) } }
         if access.settings.isAudited { audit(id, status: status) }
         if duration >= settings.slowRequest.nanoseconds { logSlow(id, status, duration) }
     }
+
+    /// Inlined, it would copy the call for every response.
+    @inline(never)
+    private func uncheckedRoute(_ id: CallID) -> Route? { calls[id].route }
 
     @inline(never)
     private func logSlow(_ id: CallID, _ status: Int, _ duration: UInt64) {

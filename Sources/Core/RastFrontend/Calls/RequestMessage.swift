@@ -25,6 +25,11 @@ struct RequestMessage {
 
     mutating func begin(_ head: borrowing RequestHead, _ bytes: consuming ByteSlice) {
         self.head = copy head
+        beginAgain(bytes)
+    }
+
+    /// Begins a request whose head has the same bytes as the previous one.
+    mutating func beginAgain(_ bytes: consuming ByteSlice) {
         self.bytes = bytes
         hasHead = true
     }

@@ -30,18 +30,21 @@ final class DelayedWrite {
 extension Call {
     /// Nil for the writes with which an admin ends a flood. They never wait.
     var writeSource: WriteSource? {
-        if request.action == .changeTokens || request.action == .changeQuota { return nil }
-        if let token = connection ?? stream?.connection.name.multiplexedConnection {
-            return .client(connection: token.slot)
+        mutating get {
+            if request.action == .changeTokens || request.action == .changeQuota { return nil }
+            if let token = connection ?? stream?.connection.name.multiplexedConnection {
+                return .client(connection: token.slot)
+            }
+            return origin.map { .peer(connection: $0.call.slot, clientConnection: $0.clientConnection) }
         }
-        return origin.map { .peer(connection: $0.call.slot, clientConnection: $0.clientConnection) }
     }
 
     /// Whether it is a call of etcd's API that has only the node's default timeout.
-    @inline(__always)
     var mayWaitLonger: Bool {
-        request.action == .etcd && request.timeoutMilliseconds == Request.procedureTimeoutMilliseconds
-            && millisecondsLeft(at: 0) == 0
+        mutating get {
+            request.action == .etcd && request.timeoutMilliseconds == Request.procedureTimeoutMilliseconds
+                && millisecondsLeft(at: 0) == 0
+        }
     }
 }
 

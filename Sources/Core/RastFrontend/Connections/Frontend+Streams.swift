@@ -143,33 +143,42 @@ extension Frontend {
     private mutating func begin(_ id: CallID, _ start: StreamStart) {
         guard let stream = calls[id].stream else { return }
         let connection = stream.connection
-        let heads = connection.session.heads
-        stream.head.append(bytes: heads.span.extracting(start.head))
         (stream.hasEnded, stream.end, stream.needsLeader) = (false, nil, start.grpc?.requiresLeader == true)
         calls[id].sender.isReserved = connection.sender.needsShare
         calls[id].message.isGRPC = start.grpc != nil
-        let head = stream.head
         do throws(MessageError) {
-            // A head that is too large may have been cut short.
-            guard try connection.parser.advance(head.span, limits: calls.limits.messages) else {
-                throw MessageError(.headTooLarge, at: head.count)
-            }
+            try readHead(start, of: stream, id)
         } catch {
             connection.parser = RequestParser()
             stream.framer = ResponseFramer(start.id, isGRPC: start.grpc != nil)
-            calls[id].message.bytes = ByteSlice(head)
+            calls[id].message.bytes = ByteSlice(Swift.exchange(&stream.head, with: []))
             return calls.refuse(id, Refusal(error, limits: calls.limits.messages), closing: true)
         }
-        calls[id].message.begin(connection.parser.head, ByteSlice(head))
-        stream.framer = ResponseFramer(start.id, isHead: calls[id].message.isHead, isGRPC: start.grpc != nil)
+        let isHead = calls[id].message.head.method == .head
+        stream.framer = ResponseFramer(start.id, isHead: isHead, isGRPC: start.grpc != nil)
         calls[id].message.surplus = start.hasBody ? -1 : 0
         calls[id].message.awaitsContinue =
-            start.hasBody && start.grpc == nil && connection.parser.head.expectation == .continue
+            start.hasBody && start.grpc == nil && calls[id].message.head.expectation == .continue
         if let timeout = start.grpc?.timeoutNanoseconds { calls[id].expiresAt = now + timeout }
         calls.begin(id)
         guard calls[id].hasRequest, holdsInput(of: stream, id) else { return }
         if calls[id].isDuplex { completeRequest(id, body: []) }
         if !start.hasBody { endBody(id) }
+    }
+
+    /// Parses a head, unless it is that of the call's previous request. With gRPC, most heads are.
+    private mutating func readHead(
+        _ start: StreamStart, of stream: HTTP2Stream, _ id: CallID
+    ) throws(MessageError) {
+        let connection = stream.connection
+        let isNew = connection.session.update(&stream.head, from: start)
+        let head = stream.head
+        guard isNew else { return calls[id].message.beginAgain(ByteSlice(head)) }
+        // A head that is too large may have been cut short.
+        guard try connection.parser.advance(head.span, limits: calls.limits.messages) else {
+            throw MessageError(.headTooLarge, at: head.count)
+        }
+        calls[id].message.begin(connection.parser.head, ByteSlice(head))
     }
 
     private mutating func receive(_ data: Span<UInt8>, _ id: CallID) {

@@ -26,6 +26,8 @@ extension SlotToken {
 }
 
 /// Each of its streams has a call.
+///
+/// The fields that every request reads have no exclusivity checks. No access to one overlaps another.
 final class HTTP2Connection {
     private enum Liveness {
         /// This node cannot serve clients, and sends nothing before a request. A client of gRPC sends none
@@ -50,14 +52,16 @@ final class HTTP2Connection {
     let session: HTTP2Session
     let caller: Caller?
     var client: ClientConnection?
-    var sender: Call.Sender
+    @safe @exclusivity(unchecked) var sender: Call.Sender
     var inbound: ReceiveBuffer
     private(set) var sink: ResponseSink
-    var parser = RequestParser()
+    @safe @exclusivity(unchecked) var parser = RequestParser()
     /// The call of each slot. It may be closed, or wait for the slot's next stream.
-    var streams: [CallID?] = []
+    @safe @exclusivity(unchecked) var streams: [CallID?] = []
     /// The number of those that are open.
-    var callCount = 0
+    var callCount = 0 {
+        didSet { session.keepSpareBytes(upTo: callCount == 0 ? 0 : spareBytesMax + Self.spareFrameBytes) }
+    }
     /// The streams that wait for the connection's window, or for the kernel to take its frames.
     var blocked: [CallID] = []
     /// It reads on when its frames are sent.
@@ -68,13 +72,13 @@ final class HTTP2Connection {
     private(set) var bytesCounted = 0
     private(set) lazy var localPort = transport.localPort
     private var deadline = Deadline()
-    private var isUnflushed = false
+    @safe @exclusivity(unchecked) private var isUnflushed = false
     private unowned let owner: HTTP2Connections
     /// Its index in the owner's list.
     private var index: Int
-    private var liveness = Liveness.heard
+    @safe @exclusivity(unchecked) private var liveness = Liveness.heard
     private var frameCount = 0
-    private var hasHadRequest = false
+    @safe @exclusivity(unchecked) private var hasHadRequest = false
 
     /// The most reads in an iteration, for the sake of other connections.
     static let readsMax = 16
@@ -86,6 +90,8 @@ final class HTTP2Connection {
     /// The streams beyond its share, for probes and refusals.
     static let reservedStreams = 16
     private static let keptOutputBytesMax = 4 << 10
+    /// The library's allocations for the frame that it is reading or writing.
+    private static let spareFrameBytes = 1 << 10
 
     /// Takes over from the call of HTTP/1.1. `inbound` begins with the client's preface.
     init(
@@ -116,6 +122,10 @@ final class HTTP2Connection {
     var hasTooMuchUnsent: Bool {
         session.unsentBytes + session.output.count > 2 * HTTP2Session.unsentBytesMax
     }
+
+    /// The limit of each kind of memory that it keeps for reuse. The overhead of its streams includes that
+    /// memory, so an idle connection releases it with its calls.
+    private var spareBytesMax: Int { min(callCount, Self.keptCallsMax) * HTTP2Stream.spareBytes }
 
     /// Whether its session goes on.
     var isOpen: Bool { liveness != .ending && liveness != .lingering && liveness != .closed }
@@ -163,7 +173,7 @@ final class HTTP2Connection {
         case .sent: _ = sink.noteSent()
         }
         if liveness == .ending { return linger(&calls) }
-        if frames.capacity <= Self.keptOutputBytesMax {
+        if frames.capacity <= max(Self.keptOutputBytesMax, spareBytesMax) {
             frames.removeAll(keepingCapacity: true)
             session.output = frames
         }

@@ -7,7 +7,7 @@ internal import RastHTTP2
 
 /// Collects the request's body, and frames the response. Its call uses it again for a later stream.
 ///
-/// No access to its fields overlaps another, and checks would cost each request 1,500 instructions.
+/// No access to its fields overlaps another, and checks would cost each request 2,000 instructions.
 final class HTTP2Stream: Transport {
     /// The end of a response without a length.
     enum End: Sendable {
@@ -17,33 +17,37 @@ final class HTTP2Stream: Transport {
 
     let connection: HTTP2Connection
     let slot: Int
-    var call = CallID(rawValue: 0)
-    var framer = ResponseFramer(0)
-    /// The head, in the syntax of HTTP/1.1.
-    var head: [UInt8] = []
+    @safe @exclusivity(unchecked) var call = CallID(rawValue: 0)
+    @safe @exclusivity(unchecked) var framer = ResponseFramer(0)
+    /// The head, in the syntax of HTTP/1.1. A small one stays until the next request, which may repeat it.
+    @safe @exclusivity(unchecked) var head: [UInt8] = []
     /// The part of the body that has arrived, and that the call has not taken.
-    var body: [UInt8] = []
-    var intake = GRPCIntake()
+    @safe @exclusivity(unchecked) var body: [UInt8] = []
+    @safe @exclusivity(unchecked) var intake = GRPCIntake()
     /// When the oldest part of a duplex call's ``body`` arrived, or when the call last took one.
-    var pendingSince: UInt64 = 0
+    @safe @exclusivity(unchecked) var pendingSince: UInt64 = 0
     /// Whether the request is complete.
-    var hasEnded = false
+    @safe @exclusivity(unchecked) var hasEnded = false
     /// `hasleader`, from etcd's clients.
-    var needsLeader = false
+    @safe @exclusivity(unchecked) var needsLeader = false
     /// The head of a gRPC stream is due, though no message may follow for long.
-    var owesHead = false
+    @safe @exclusivity(unchecked) var owesHead = false
     /// It follows the bytes in the call's sink.
-    var end: End?
+    @safe @exclusivity(unchecked) var end: End?
     /// Its connection or its client had its share of streams already. So it serves only a probe or an admin.
-    var isBeyondShare = false
+    @safe @exclusivity(unchecked) var isBeyondShare = false
     /// It is beyond its connection's share, or in the node's reserve. Its call serves no further stream.
-    var needsShare = false
+    @safe @exclusivity(unchecked) var needsShare = false
     var claim: ShareClaim?
     /// It is in ``HTTP2Connection/blocked``.
     var isBlocked = false
+    let unaryHandler = EtcdUnaryCall()
 
     /// An estimate of the memory of a stream and its call, with buffers up to ``smallBytesMax``.
     static let overheadBytes = 4 << 10
+    /// The part of the overhead that its connection may keep for reuse: once for the library's allocations,
+    /// and once for unsent frames.
+    static let spareBytes = 512
     static let smallBytesMax = 1 << 10
     /// Large responses take turns after this many bytes.
     private static let turnBytes = 64 << 10
@@ -60,8 +64,10 @@ final class HTTP2Stream: Transport {
 
     /// Drops the request.
     func clear() {
-        head.removeAll(keepingCapacity: head.capacity <= Self.smallBytesMax)
+        if head.capacity > Self.smallBytesMax { head = [] }
         intake = GRPCIntake()
+        // Its request refers to the body.
+        unaryHandler.clear()
         body.removeAll(keepingCapacity: body.capacity <= Self.smallBytesMax)
     }
 

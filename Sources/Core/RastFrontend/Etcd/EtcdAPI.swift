@@ -32,7 +32,10 @@ enum EtcdAPI {
             case .observe(let prefix): start(EtcdObserveCall(prefix: prefix), call)
             case .maintenance(let task): start(EtcdMaintenanceCall(task), call)
             case .nodeStatus where procedure == .watchHealth: start(EtcdHealthWatchCall(), call)
-            default: start(EtcdUnaryCall(procedure, request), call)
+            default:
+                let handler = call.unaryHandler
+                handler.prepare(procedure, request)
+                start(handler, call)
             }
         } catch {
             call.respond(.error(error.reported(by: procedure)))
@@ -102,7 +105,7 @@ extension CallContext {
     /// Checks the rights that a request needs. A stream of watches refuses single ones itself.
     func authorize(_ request: EtcdRequest) throws(Refusal) {
         guard !isFromPeer, let caller else { return }
-        let permissions = request.permissions
+        let permissions = body.withSpan { request.permissions(in: $0) }
         let isWatch = if case .watch = request { true } else { false }
         if permissions.count == 1, !isWatch {
             caller.permission = permissions[0]
@@ -140,7 +143,7 @@ extension CallContext {
     func takeRequest(_ procedure: EtcdCall) throws(EtcdError) -> (request: EtcdRequest, body: [UInt8])? {
         guard let body = stream.takeMessages() else { return nil }
         let request = try EtcdRequest(procedure, body: body.span, coding: .protobuf, limits: etcdLimits)
-        if settings.access.isAudited, let caller, !request.permissions.isEmpty {
+        if settings.access.isAudited, let caller, !request.permissions(in: body.span).isEmpty {
             caller.unaudited = Caller.AuditDetails(lease: request.lease.map { "\(Int64(bitPattern: $0))" })
             // The call has the right for leases since it began.
             try? authorize(request)

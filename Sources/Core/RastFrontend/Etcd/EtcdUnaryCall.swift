@@ -7,14 +7,22 @@ internal import RastKeyValue
 internal import RastService
 internal import RastWire
 
+/// The call of an HTTP/2 stream uses the same handler for its later requests.
 final class EtcdUnaryCall: CallHandler {
-    private let procedure: EtcdCall
-    private let request: EtcdRequest
+    @safe @exclusivity(unchecked) private var procedure = EtcdCall.status
+    @safe @exclusivity(unchecked) private var request = EtcdRequest.nodeStatus
 
-    init(_ procedure: EtcdCall, _ request: EtcdRequest) {
+    /// A slice keeps its whole body in memory, even after the client has left. So a key or a value is copied
+    /// if the body has more than this many other bytes.
+    private static let sharedSurplusMax = 1 << 10
+
+    func prepare(_ procedure: EtcdCall, _ request: consuming EtcdRequest) {
         self.procedure = procedure
         self.request = request
     }
+
+    /// Releases the memory of the request.
+    func clear() { request = .nodeStatus }
 
     func checkRights(_ call: borrowing CallContext) throws(Refusal) { try call.authorize(request) }
 
@@ -32,7 +40,8 @@ final class EtcdUnaryCall: CallHandler {
         }
         switch request {
         case .get(let key, let isSerializable):
-            call.ask(.read(.record(key: ByteSlice(key)), isSerializable ? .afterOwnWrites : .current))
+            call.ask(
+                .read(.record(key: slice(key, of: call.body)), isSerializable ? .afterOwnWrites : .current))
         case .query(_, let isSerializable):
             call.ask(.read(.store, isSerializable ? .afterOwnWrites : .current))
         case .leases: call.ask(.read(.store, .current))
@@ -42,8 +51,10 @@ final class EtcdUnaryCall: CallHandler {
         case .nodeStatus where procedure != .status || call.service.otherLeader == nil: call.ask(.status)
         case .nodeStatus, .hash: call.ask(.read(.store, .afterOwnWrites))
         case .put(let key, let value, let lifetime):
+            let body = call.body
             let put = PutOperation(
-                key: ByteSlice(key), value: ByteSlice(value), lifetime: lifetime, idempotencyKey: nil)
+                key: slice(key, of: body), value: slice(value, of: body), lifetime: lifetime,
+                idempotencyKey: nil)
             call.write(.put(put))
         case .write(let transaction): call.write(.transact(transaction, nil))
         case .compact(let revision): call.write(.administer(.compact(before: revision)))
@@ -56,6 +67,14 @@ final class EtcdUnaryCall: CallHandler {
         case .watch, .keepAlive, .enqueue, .observe, .maintenance:
             preconditionFailure("these have handlers of their own")
         }
+    }
+
+    private func slice(_ bytes: EtcdBytes, of body: ByteSlice) -> ByteSlice {
+        guard case .inBody(let range) = bytes, body.count - range.count <= Self.sharedSurplusMax else {
+            return ByteSlice(body.withSpan { bytes.array(in: $0) })
+        }
+        let start = body.range.lowerBound
+        return ByteSlice(body.bytes, start + range.lowerBound..<start + range.upperBound)
     }
 
     private var scope: WriteScope? {
@@ -85,9 +104,9 @@ final class EtcdUnaryCall: CallHandler {
         case .record(let record, let revision, _):
             let (header, bytes) = (call.header(at: revision), record?.valueCount ?? 0)
             guard bytes >= TimeBudget.largeBytes else {
-                return call.respond(Response(message: header.range(record)))
+                return call.respond(.message(header.range(record, in: call.takeSpareBuffer())))
             }
-            call.respondInParts(.read, bytes: bytes) { _ in Response(message: header.range(record)) }
+            call.respondInParts(.read, bytes: bytes) { _ in .message(header.range(record)) }
         case .written(let reply, let revision): receive(reply, revision, call)
         case .store(let store, _): receive(store, call)
         case .leases(let store, let times): receive(store, times, call)
@@ -117,7 +136,8 @@ final class EtcdUnaryCall: CallHandler {
         let header = call.header(at: revision)
         guard case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes
         else {
-            return call.respond(Response(reply, to: procedure, header, written: revision))
+            return call.respond(
+                Response(reply, to: procedure, header, written: revision, in: call.takeSpareBuffer()))
         }
         if case .write(let written) = request { call.pin?.pastRevision = written.pastRevision }
         call.respondInParts(.write, bytes: transaction.answerBytes) { [procedure] _ in
@@ -159,10 +179,11 @@ final class EtcdUnaryCall: CallHandler {
 
 extension Response {
     fileprivate init(
-        _ reply: Reply, to procedure: EtcdCall, _ header: EtcdResponses, written: Revision? = nil
+        _ reply: Reply, to procedure: EtcdCall, _ header: EtcdResponses, written: Revision? = nil,
+        in buffer: consuming [UInt8] = []
     ) {
         do throws(EtcdError) {
-            self = .message(try header.parts(to: procedure, reply), written: written)
+            self = .message(try header.parts(to: procedure, reply, in: buffer), written: written)
         } catch {
             self = .error(error.reported(by: procedure))
         }

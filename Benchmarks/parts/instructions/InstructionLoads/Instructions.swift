@@ -55,12 +55,15 @@ struct Instructions {
         }
         try countSteps()
         try countWithFullBudget()
+        try countOtherWrites()
     }
+
+    static func isCounted(_ name: String) -> Bool { only.map { name.contains($0) } ?? true }
 
     /// Counts updates of a store in use: each one creates a list of versions, and evicts another one.
     private static func countWithFullBudget() throws {
         let name = "PUT, on a follower, with a full budget of versions"
-        if let only, !name.contains(only) { return }
+        guard isCounted(name) else { return }
         let keys = 2_000
         let folders = 100
         func update(_ number: Int) -> [UInt8] { put(path: "svc/team-\(number % folders)/key-\(number)") }
@@ -94,7 +97,7 @@ struct Instructions {
     }
 
     /// As ``count(_:keys:size:_:_:)``, of what one member of `cluster` does.
-    private static func count(
+    static func count(
         _ name: String, _ counting: LocalTestCluster.CountedMember, _ cluster: inout LocalTestCluster,
         keys: Int = keys, size: Int = batch,
         _ request: (Int) -> [UInt8], _ serve: (inout LocalTestCluster, [[UInt8]]) throws -> Void
@@ -107,11 +110,11 @@ struct Instructions {
     }
 
     /// Runs requests, counts their instructions, and writes the count with this name.
-    private static func count(
+    static func count(
         _ name: String, keys: Int = keys, size: Int = batch, _ request: (Int) -> [UInt8],
         _ serve: (_ requests: [[UInt8]], _ isCounting: Bool) throws -> Void
     ) throws {
-        if let only, !name.contains(only) { return }
+        guard isCounted(name) else { return }
         // The first pass is a warm-up without counting, for lazy initialisation.
         let count = size == 1 ? requests / batch : requests
         for isCounting in [false, true] {

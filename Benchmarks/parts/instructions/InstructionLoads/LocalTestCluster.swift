@@ -33,6 +33,8 @@ struct LocalTestCluster {
 
     var hasEvictedVersions: Bool { members[leader].service.replica.store.versions.displacedCount > 0 }
 
+    var revision: UInt64 { members[leader].service.replica.store.revision.rawValue }
+
     /// Runs `body` on a member, and counts it if it is the selected one.
     private func with<Value>(_ index: Int, _ body: (LocalNode) throws -> Value) rethrows -> Value {
         let isCounted =
@@ -66,6 +68,15 @@ struct LocalTestCluster {
             }
         }
         throw UnexpectedResult.noLeader
+    }
+
+    /// Advances the time until all members have applied the leader's entries.
+    func settle() throws {
+        for _ in 0..<2_000 {
+            if members.allSatisfy({ $0.service.state.revision.rawValue == revision }) { return }
+            iterate(reading: [])
+        }
+        throw UnexpectedResult.followerBehind
     }
 
     /// Delivers messages until there are none left.
@@ -140,6 +151,7 @@ struct LocalTestCluster {
 enum UnexpectedResult: Error {
     case head
     case noLeader
+    case followerBehind
     case budgetNotFull
     case answers(Int)
 }

@@ -82,12 +82,15 @@ extension [UInt8] {
     /// Appends exactly eight lower-case hexadecimal digits.
     @inlinable
     public mutating func append(hexadecimal8 value: UInt32) {
+        // Spreads the digits over the bytes of one word, and converts them together.
+        var digits = UInt64(value)
+        digits = (digits | digits &<< 16) & 0x0000_FFFF_0000_FFFF
+        digits = (digits | digits &<< 8) & 0x00FF_00FF_00FF_00FF
+        digits = (digits | digits &<< 4) & 0x0F0F_0F0F_0F0F_0F0F
+        let letters = (digits &+ 0x0606_0606_0606_0606) &>> 4 & 0x0101_0101_0101_0101
+        let text = digits &+ 0x3030_3030_3030_3030 &+ letters &* UInt64(UInt8(ascii: "a") - UInt8(ascii: ":"))
         append(addingCapacity: 8) { out in
-            var shift: UInt32 = 32
-            while shift > 0 {
-                shift &-= 4
-                out.append(hexadecimalDigit(UInt8(truncatingIfNeeded: value &>> shift) & 0xF))
-            }
+            for byte in 1...8 { out.append(UInt8(truncatingIfNeeded: text &>> (64 &- 8 &* byte))) }
         }
     }
 

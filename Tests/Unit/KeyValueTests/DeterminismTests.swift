@@ -183,6 +183,37 @@ struct DeterminismTests {
     }
 
     @Test(
+        "a put with a TTL means the same with and without the fast path",
+        arguments: [
+            ("1000", true), ("315360000000", true), ("\"keep\"", true), ("1000,\"ifNoneMatch\":\"*\"", true),
+            ("999", false), ("315360000001", false), ("01000", false), ("1000.0", false), ("", false),
+            ("1000,\"ttl\":1000", false), ("1000,\"lease\":\"7\"", false),
+        ])
+    func putWithTTL(ttl: String, isValid: Bool) {
+        var (a, b) = (Store(), Store())
+        let command = Array(#"{"at":5,"put":{"key":"a","value":"x","type":"a/b","ttl":\#(ttl)}}"#.utf8)
+        let reply = a.apply(command)
+        #expect((reply != .malformed) == isValid)
+        #expect(b.apply([0x20] + command) == reply)
+        #expect(a.hash == b.hash)
+    }
+
+    @Test("a fingerprint consists of lower-case hexadecimal digits", arguments: [0, 15, 16, 31])
+    func fingerprintDigits(position: Int) {
+        for byte in UInt8.min...UInt8.max {
+            var text = [UInt8](repeating: UInt8(ascii: "0"), count: 32)
+            text[position] = byte
+            let expected = Array("0123456789abcdef".utf8).firstIndex(of: byte).map { digit in
+                let word = UInt64(digit) << (60 - 4 * (position % 16))
+                return IdempotencyKey.Fingerprint(
+                    high: position < 16 ? word : 0, low: position < 16 ? 0 : word)
+            }
+            let found = IdempotencyKey.Fingerprint(hexadecimal: text.span)
+            #expect(found == expected)
+        }
+    }
+
+    @Test(
         "puts with an idempotency key and their replies mean the same with and without the fast paths",
         .needsOptimisation)
     func keyedPuts() {

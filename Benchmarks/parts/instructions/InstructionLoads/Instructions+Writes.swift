@@ -49,7 +49,9 @@ extension Instructions {
             }
             return request("POST", "/txn", body: #"{"then":[\#(puts.joined(separator: ","))]}"#)
         }
-        for (name, member) in [(names.leader, LocalTestCluster.CountedMember.leader), (names.follower, .follower)] {
+        for (name, member) in [
+            (names.leader, LocalTestCluster.CountedMember.leader), (names.follower, .follower),
+        ] {
             try count(name, member, &cluster, size: 1, create) { try $0.serve($1, expecting: "HTTP/1.1 200") }
         }
         cluster.addReaders()

@@ -1,13 +1,13 @@
 // A fast path that encodes a simple put in one write, with half the instructions of single appends.
 
 extension Command {
-    /// Appends a put without conditions, expiry and idempotency key, whose strings need no escapes.
+    /// Appends a put without conditions, lease and idempotency key, whose strings need no escapes.
     static func appendSimplePut(
-        key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>, at: ClusterTime,
-        to out: inout [UInt8]
+        key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>, ttlMilliseconds: UInt64?,
+        at: ClusterTime, to out: inout [UInt8]
     ) {
-        // The literals below have 48 bytes, and a number at most 20.
-        let capacity = key.count + value.count + contentType.count + 68
+        // The literals below have 55 bytes, and each number at most 20.
+        let capacity = key.count + value.count + contentType.count + 95
         out.append(addingCapacity: capacity) { output in
             unsafe output.withUnsafeMutableBufferPointer { buffer, count in
                 guard let start = buffer.baseAddress else { return }
@@ -22,7 +22,12 @@ extension Command {
                     unsafe write("\",\"type\":\"", to: &end)
                     unsafe write(contentType, to: &end)
                 }
-                unsafe write("\"}}", to: &end)
+                unsafe write("\"", to: &end)
+                if let ttlMilliseconds {
+                    unsafe write(",\"ttl\":", to: &end)
+                    unsafe write(decimal: ttlMilliseconds, to: &end)
+                }
+                unsafe write("}}", to: &end)
                 count = unsafe end - start
             }
         }

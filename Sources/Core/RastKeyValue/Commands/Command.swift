@@ -76,9 +76,11 @@ public enum Command {
     ) {
         let isTyped = !contentType.isEmpty && !equals(contentType, contentTypeDefault)
         let type = contentType.extracting(first: isTyped ? contentType.count : 0)
-        let isSimple = precondition.isEmpty && lifetime == .unbounded && idempotencyKey == nil
+        var ttl: UInt64?
+        if case .ttl(let milliseconds) = lifetime { ttl = milliseconds }
+        let isSimple = precondition.isEmpty && (lifetime == .unbounded || ttl != nil) && idempotencyKey == nil
         if isSimple && isPlain(key) && isPlain(value) && isPlain(type) {
-            appendSimplePut(key: key, value: value, contentType: type, at: at, to: &out)
+            appendSimplePut(key: key, value: value, contentType: type, ttlMilliseconds: ttl, at: at, to: &out)
             return
         }
         append(at: at, idempotencyKey, to: &out)

@@ -169,21 +169,22 @@ extension IdempotencyKey.Fingerprint {
     /// Parses 32 lowercase hexadecimal digits.
     public init?(hexadecimal text: Span<UInt8>) {
         guard text.count == 32 else { return nil }
-        var words: (UInt64, UInt64) = (0, 0)
-        for index in text.indices {
-            let byte = text[index]
-            let digit: UInt8
-            switch byte {
-            case UInt8(ascii: "0")...UInt8(ascii: "9"): digit = byte - UInt8(ascii: "0")
-            case UInt8(ascii: "a")...UInt8(ascii: "f"): digit = byte - UInt8(ascii: "a") + 10
-            default: return nil
+        var isValid = true
+        func word(_ digits: Span<UInt8>) -> UInt64 {
+            var word: UInt64 = 0
+            // Random digits would make branches unpredictable.
+            for index in digits.indices {
+                let (decimal, letter) = (
+                    digits[index] &- UInt8(ascii: "0"), digits[index] &- UInt8(ascii: "a")
+                )
+                let digit = decimal < 10 ? decimal : min(letter, 6) &+ 10
+                isValid = isValid && digit < 16
+                word = word &<< 4 | UInt64(digit)
             }
-            if index < 16 {
-                words.0 = words.0 << 4 | UInt64(digit)
-            } else {
-                words.1 = words.1 << 4 | UInt64(digit)
-            }
+            return word
         }
+        let words = (word(text.extracting(first: 16)), word(text.extracting(last: 16)))
+        guard isValid else { return nil }
         self.init(high: words.0, low: words.1)
     }
 }

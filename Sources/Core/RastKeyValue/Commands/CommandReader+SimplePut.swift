@@ -2,8 +2,8 @@
 internal import RastJSON
 
 extension CommandReader {
-    /// Reads a put without conditions, if its members have the encoder's order. Returns nil for all other
-    /// bytes, which ``read(_:)`` must decode.
+    /// Reads a put without conditions or a lease, if its members have the encoder's order. Returns nil for
+    /// all other bytes, which ``read(_:)`` must decode.
     ///
     /// If this function returns a put, ``read(_:)`` returns an equal one.
     @inline(__always)
@@ -65,10 +65,17 @@ extension CommandReader {
             contentType = string(bytes, &offset)
             guard contentType != nil else { return nil }
         }
+        var lifetime = Lifetime.unbounded
+        if skip(",\"ttl\":", bytes, &offset) {
+            guard let milliseconds = number(bytes, &offset, before: "}"),
+                Lifetime.ttlMilliseconds.contains(milliseconds)
+            else { return nil }
+            lifetime = .ttl(milliseconds: milliseconds)
+        }
         guard skip("}}", bytes, &offset), offset == bytes.count else { return nil }
         return ParsedPut(
             key: key, value: value, isBase64: false, contentType: contentType, precondition: .none,
-            lifetime: .unbounded)
+            lifetime: lifetime)
     }
 
     /// Skips a literal, if the bytes continue with it.

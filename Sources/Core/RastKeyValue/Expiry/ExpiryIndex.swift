@@ -26,7 +26,7 @@ struct ExpiryIndex: Sendable {
     ///
     /// - Precondition: the index has a record with the same key and expiry.
     mutating func remove(_ record: Record) {
-        record.withKey { root.remove(record.expiry.rawValue, key: $0) }
+        record.withKey { root.remove(ExpiryEntry(record), key: $0) }
         count -= 1
         while root.children.count == 1 { root = root.children[0] }
     }
@@ -62,6 +62,7 @@ private struct ExpiryNode {
 
     /// The index of the first entry that does not sort before a position.
     private func firstIndex(from number: UInt64, key: Span<UInt8>) -> Int {
+        let entries = entries.span
         var (low, high) = (0, entries.count)
         while low < high {
             let middle = (low + high) / 2
@@ -91,7 +92,7 @@ private struct ExpiryNode {
         guard children.isEmpty else {
             let child = min(index, children.count - 1)
             let isNew = children[child].put(entry, key: key)
-            entries[child] = children[child].last
+            if entries[child].number <= entry.number { entries[child] = children[child].last }
             if children[child].entries.count > Self.capacity { splitChild(child, afterAdding: entry.record) }
             return isNew
         }
@@ -100,21 +101,33 @@ private struct ExpiryNode {
         return isNew
     }
 
-    mutating func remove(_ number: UInt64, key: Span<UInt8>) {
+    /// The index of an entry in a leaf.
+    ///
+    /// Old records are not in the CPU cache, and many have equal numbers, so references are compared first.
+    private func index(of entry: ExpiryEntry, key: Span<UInt8>) -> Int {
+        let entries = entries.span
+        for index in entries.indices where entries[index].record.storage === entry.record.storage {
+            return index
+        }
+        let index = firstIndex(from: entry.number, key: key)
+        precondition(entries[index].compare(to: entry.number, key: key) == 0, "the key is in the index")
+        return index
+    }
+
+    mutating func remove(_ entry: ExpiryEntry, key: Span<UInt8>) {
         reserve()
-        let index = firstIndex(from: number, key: key)
         guard !children.isEmpty else {
-            precondition(entries[index].compare(to: number, key: key) == 0, "the key is in the index")
-            entries.remove(at: index)
+            entries.remove(at: self.index(of: entry, key: key))
             return
         }
-        children[index].remove(number, key: key)
+        let index = firstIndex(from: entry.number, key: key)
+        children[index].remove(entry, key: key)
         guard !children[index].entries.isEmpty else {
             entries.remove(at: index)
             children.remove(at: index)
             return
         }
-        entries[index] = children[index].last
+        if entries[index].number == entry.number { entries[index] = children[index].last }
         if children[index].entries.count < Self.capacity / 2, children.count > 1 {
             joinChildren(at: min(index, children.count - 2))
         }
@@ -131,27 +144,51 @@ private struct ExpiryNode {
         children.insert(right, at: index + 1)
     }
 
-    /// Joins a child with the next one, and splits them evenly if they do not fit into one node.
+    /// Joins a child with the next one, or divides their entries evenly if they do not fit into one node.
     private mutating func joinChildren(at index: Int) {
-        let right = children.remove(at: index + 1)
+        var right = children.remove(at: index + 1)
         entries.remove(at: index)
-        children[index].reserve()
-        children[index].entries += right.entries
-        children[index].children += right.children
-        if children[index].entries.count > Self.capacity { splitChild(index) }
+        let leftCount = children[index].entries.count
+        let total = leftCount + right.entries.count
+        guard total > Self.capacity else {
+            return children[index].take(first: right.entries.count, of: &right)
+        }
+        if leftCount <= total / 2 {
+            children[index].take(first: total / 2 - leftCount, of: &right)
+        } else {
+            var rest = children[index].split(keeping: total / 2)
+            rest.take(first: right.entries.count, of: &right)
+            right = rest
+        }
+        entries.insert(children[index].last, at: index)
+        children.insert(right, at: index + 1)
+    }
+
+    private mutating func take(first count: Int, of other: inout ExpiryNode) {
+        reserve()
+        entries.append(first: count, from: &other.entries)
+        if !other.children.isEmpty { children.append(first: count, from: &other.children) }
     }
 
     private mutating func split(keeping count: Int) -> ExpiryNode {
-        let right = part(count..<entries.count)
-        self = part(0..<count)
+        var right = ExpiryNode()
+        right.reserve()
+        entries.move(from: count, to: &right.entries)
+        children.move(from: count, to: &right.children)
         return right
     }
+}
 
-    private func part(_ indexes: Range<Int>) -> ExpiryNode {
-        var node = ExpiryNode()
-        node.reserve()
-        node.entries += entries[indexes]
-        if !children.isEmpty { node.children += children[indexes] }
-        return node
+// These functions move elements. A copy would retain each record, and so load it into the CPU cache.
+extension Array {
+    fileprivate mutating func append(first count: Int, from other: inout Self) {
+        other.reverse()
+        for _ in 0..<count { append(other.removeLast()) }
+        other.reverse()
+    }
+
+    fileprivate mutating func move(from start: Int, to empty: inout Self) {
+        while count > start { empty.append(removeLast()) }
+        empty.reverse()
     }
 }

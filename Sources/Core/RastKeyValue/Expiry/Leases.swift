@@ -41,6 +41,7 @@ struct Leases: Sendable {
 
     var count: Int { leasesByID.count }
     /// The memory of the trees, and of the leader's deadlines for these leases, in bytes.
+    @inline(__always)
     var memoryBytes: Int {
         leasesByID.memoryBytes + leasesByID.count * MemoryUse.leaseDeadlineBytes
             + (keysByLease.count + keysByExpiry.count) * MemoryUse.expiryIndexBytes
@@ -114,18 +115,19 @@ struct Leases: Sendable {
     /// Why a write cannot attach its key to a lease.
     enum AttachError: Error { case leaseNotFound, leaseFull }
 
-    /// The expiry for a key's next record, from the lifetime that a write requests.
+    /// The expiry for a key's next record, from the lifetime that a write requests. A TTL does not depend on
+    /// the current record, so the key is not looked up for it.
     func expiry(
-        _ lifetime: Lifetime, for current: Record?, now: ClusterTime
+        _ lifetime: Lifetime, for current: @autoclosure () -> Record?, now: ClusterTime
     ) -> Result<KeyExpiry, AttachError> {
         switch lifetime {
         case .unbounded: return .success(.none)
-        case .kept: return .success(current?.expiry ?? .none)
+        case .kept: return .success(current()?.expiry ?? .none)
         case .ttl(let milliseconds):
             return .success(KeyExpiry(end: ClusterTime(milliseconds: now.milliseconds + milliseconds)))
         case .lease(let id):
             guard let lease = lease(id) else { return .failure(.leaseNotFound) }
-            guard lease.keyCount < Lease.keysMax || current?.lease == id else {
+            guard lease.keyCount < Lease.keysMax || current()?.lease == id else {
                 return .failure(.leaseFull)
             }
             return .success(KeyExpiry(lease: id))

@@ -17,9 +17,9 @@ extension Record {
     /// Whether a put is that of `rast lock --hold`, which lets a lock outlive its holder on purpose. It names
     /// the key's revision, repeats the value, has a TTL, and has the content type of that command.
     func isHold(
-        value: Span<UInt8>, contentType: Span<UInt8>, _ precondition: Precondition, expiry next: KeyExpiry
+        value: Span<UInt8>, contentType: Span<UInt8>, matched: Revision?, expiry next: KeyExpiry
     ) -> Bool {
-        next.end != nil && precondition.ifMatch == .one(revision)
+        next.end != nil && matched == revision
             && matches("text/plain; host=", in: contentType, at: 0)
             && withValue { compareBytes($0, value) == 0 }
     }

@@ -22,6 +22,7 @@ struct IdempotencyTable: Sendable {
 
     var count: Int { repliesByAge.count }
     /// The memory in use, in bytes: the trees with their records, the queue's references, and large replies.
+    @inline(__always)
     var memoryBytes: Int {
         repliesByKey.memoryBytes + repliesBySlot.memoryBytes + count * MemoryLayout<Record>.stride
             + large.bytes
@@ -218,22 +219,31 @@ extension IdempotencyTable {
     }
 
     private static func encode(_ key: [UInt8], _ stored: StoredReply) -> Record {
-        var value: [UInt8] = []
-        value.reserveCapacity(headBytes + slotBytes + stored.reply.count)
-        Leases.append(stored.index, to: &value)
-        Leases.append(stored.at.milliseconds, to: &value)
-        Leases.append(stored.request.high, to: &value)
-        Leases.append(stored.request.low, to: &value)
-        Leases.append(stored.revision.rawValue, to: &value)
-        if let slot = stored.slot {
-            Leases.append(slot.sequence, to: &value)
-            Leases.append(slot.keyHash, to: &value)
-            Leases.append(slot.appliedAt.milliseconds, to: &value)
+        let start = stored.slot == nil ? headBytes : headBytes + slotBytes
+        let count = start + stored.reply.count
+        return unsafe withUnsafeTemporaryAllocation(byteCount: count, alignment: 1) { value in
+            func set(_ field: HeaderField, _ number: UInt64) {
+                unsafe value.storeBytes(
+                    of: number.bigEndian, toByteOffset: 8 * field.rawValue, as: UInt64.self)
+            }
+            set(.index, stored.index)
+            set(.at, stored.at.milliseconds)
+            set(.high, stored.request.high)
+            set(.low, stored.request.low)
+            set(.revision, stored.revision.rawValue)
+            if let slot = stored.slot {
+                set(.sequence, slot.sequence)
+                set(.keyHash, slot.keyHash)
+                set(.appliedAt, slot.appliedAt.milliseconds)
+            }
+            unsafe stored.reply.withUnsafeBytes { json in
+                unsafe UnsafeMutableRawBufferPointer(rebasing: value[start..<count]).copyMemory(from: json)
+            }
+            let bytes = unsafe UnsafeRawBufferPointer(rebasing: value[..<count])
+            return Record(
+                key: key.span, value: unsafe Span(_unsafeBytes: bytes), contentType: Span(), revision: .empty,
+                createdRevision: .empty, version: stored.slot == nil ? 1 : slotVersion)
         }
-        value += stored.reply
-        return Record(
-            key: key.span, value: value.span, contentType: Span(), revision: .empty,
-            createdRevision: .empty, version: stored.slot == nil ? 1 : slotVersion)
     }
 
     private static func number(_ number: HeaderField, of record: Record) -> UInt64 {

@@ -18,7 +18,13 @@ extension Store {
         precondition(index > appliedIndex, "entries are applied once, and in order")
         appliedIndex = index
         if !rules.keepsSortedRuns { versions.lists?.beginEntry() }
-        defer { effort += versions.endEntry(beside: tree) }
+        let reply = apply(entry: command, isAwaited: isAwaited)
+        effort += versions.endEntry(beside: tree)
+        return reply
+    }
+
+    @inline(__always)
+    private mutating func apply(entry command: Span<UInt8>, isAwaited: Bool) -> Reply {
         let command = command.extracting(WriteOrigin.read(command)?.command ?? command.indices)
         var range = command.indices
         if CommandWrapper.clock.begins(command) {
@@ -159,6 +165,8 @@ extension Store {
         return reply
     }
 
+    /// Inlined, so that a simple put does not pay for the precondition that it lacks.
+    @inline(__always)
     private mutating func put(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>, _ precondition: Precondition,
         _ lifetime: Lifetime, _ at: ClusterTime
@@ -174,6 +182,17 @@ extension Store {
                 return finish(.conditionFailed, .conditionFailed(current: current))
             }
         }
+        var matched: Revision?
+        if case .one(let revision) = precondition.ifMatch { matched = revision }
+        return write(key: key, value: value, contentType: contentType, lifetime, matched: matched)
+    }
+
+    /// Performs a valid put whose precondition holds. `matched` is the only revision in its `If-Match`.
+    @inline(never)
+    private mutating func write(
+        key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>, _ lifetime: Lifetime,
+        matched: Revision?
+    ) -> Reply {
         var expiry = KeyExpiry.none
         if lifetime != .unbounded {
             switch leases.expiry(lifetime, for: tree.record(key), now: clusterTime) {
@@ -189,7 +208,7 @@ extension Store {
             // The first test is all that a permanent key pays.
             if let current, current.expiry != .none, current.isLockLosingLease(to: expiry),
                 versions.rules.keepsLocksOnLeases,
-                !current.isHold(value: value, contentType: contentType, precondition, expiry: expiry)
+                !current.isHold(value: value, contentType: contentType, matched: matched, expiry: expiry)
             {
                 stateHash.mix(.refused, index: appliedIndex, at: clusterTime)
                 reply = .failed(.lockLosesLease, at: nil)
@@ -260,13 +279,13 @@ extension Store {
     private static let scratchBytesMax = 64 << 10
 
     /// Takes the scratch buffer out of the store, so that spans of it can be used while the store changes.
-    private mutating func takeScratch() -> [UInt8] {
+    mutating func takeScratch() -> [UInt8] {
         var taken: [UInt8] = []
         swap(&taken, &scratch)
         return taken
     }
 
-    private mutating func returnScratch(_ buffer: inout [UInt8]) {
+    mutating func returnScratch(_ buffer: inout [UInt8]) {
         guard buffer.capacity <= Store.scratchBytesMax else { return }
         buffer.removeAll(keepingCapacity: true)
         swap(&buffer, &scratch)

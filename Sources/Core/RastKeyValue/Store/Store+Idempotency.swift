@@ -26,10 +26,14 @@ extension Store {
         }
         let reply = write(&self)
         guard reply.isStored else { return reply }
-        var json: [UInt8] = []
-        // Enough for the reply to a put.
-        json.reserveCapacity(128)
+        var json = takeScratch()
         reply.storable.append(to: &json)
+        store(reply, as: json, for: idempotencyKey)
+        returnScratch(&json)
+        return reply
+    }
+
+    private mutating func store(_ reply: Reply, as json: [UInt8], for idempotencyKey: IdempotencyKey) {
         let slotWrite = idempotencyKey.slot.map {
             SlotWrite(
                 sequence: $0.sequence, keyHash: IdempotencyKey.hash(of: idempotencyKey.key),
@@ -40,7 +44,6 @@ extension Store {
             reply: json, slot: slotWrite)
         if rules.keepsLargeReplies { stored.large = reply.largeTransaction?.detached }
         storedReplies.insert(idempotencyKey.slot?.name ?? idempotencyKey.key, stored)
-        return reply
     }
 
     /// The limits of a transaction with this idempotency key.

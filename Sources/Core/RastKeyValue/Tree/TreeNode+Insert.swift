@@ -29,13 +29,15 @@ extension TreeNode {
     ) -> Split? {
         let (index, found) = unsafe search(key)
         if found {
-            growth.memoryBytes -= unsafe records[index].memoryBytes
-            growth.size -= unsafe records[index].subtreeSize
-            unsafe records[index] = make(records[index])
-            growth.size += unsafe records[index].subtreeSize
+            let replaced = unsafe (records + index).move()
+            growth.memoryBytes -= replaced.memoryBytes
+            growth.size -= replaced.subtreeSize
+            let record = make(replaced)
+            growth.memoryBytes += record.memoryBytes
+            growth.size += record.subtreeSize
+            growth.revisions = record.revisionBounds
+            unsafe (records + index).initialize(to: record)
             size += growth.size
-            growth.memoryBytes += unsafe records[index].memoryBytes
-            growth.revisions = unsafe records[index].revisionBounds
             revisions.widen(to: growth.revisions)
             return nil
         }
@@ -58,8 +60,10 @@ extension TreeNode {
             }
             return split
         }
-        let childSplit = unsafe uniqueChild(index).put(
-            key, isRightEdge: isRightEdge && index == count, growth: &growth, make: make)
+        let isLast = isRightEdge && index == count
+        let childSplit = withUniqueChild(index) {
+            unsafe $0.put(key, isRightEdge: isLast, growth: &growth, make: make)
+        }
         revisions.widen(to: growth.revisions)
         size += growth.size
         guard let childSplit else { return nil }
@@ -77,6 +81,15 @@ extension TreeNode {
             split.right.insertSplit(childSplit, at: index - count - 1)
         }
         return split
+    }
+
+    /// Lends ``uniqueChild(_:)`` to `body` without an atomic retain. This node keeps the child alive.
+    @inline(__always)
+    private func withUniqueChild(_ index: Int, _ body: (TreeNode) -> Split?) -> Split? {
+        prefetchChild(index)
+        if unsafe !isKnownUniquelyReferenced(&children[index]) { _ = uniqueChild(index) }
+        let child = unsafe UnsafeRawPointer(children + index).load(as: Unmanaged<TreeNode>.self)
+        return unsafe child._withUnsafeGuaranteedRef(body)
     }
 
     /// Inserts the parts of the child at `index`, which was split.

@@ -25,12 +25,13 @@ extension ResponseWriter {
         let bytes = page.changed.reduce(0) { $0 + ($1.old?.storedBytes ?? 0) + ($1.new?.storedBytes ?? 0) }
         body.append(page.changed, sharedBytes: bytes) { [now] change, out in
             out.append(literal: "{")
-            let sides = [("old", change.old), ("new", change.new)].compactMap { name, record in
-                record.map { (name: name, record: $0) }
+            if let old = change.old {
+                out.append(literal: "\"old\":")
+                out.append(record: old, now: now)
             }
-            out.append(separated: sides) { side, out in
-                out += "\"\(side.name)\":".utf8
-                out.append(record: side.record, now: now)
+            if let new = change.new {
+                out.append(literal: change.old == nil ? "\"new\":" : ",\"new\":")
+                out.append(record: new, now: now)
             }
             out.append(literal: "}")
         }

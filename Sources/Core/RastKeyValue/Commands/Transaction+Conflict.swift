@@ -8,8 +8,14 @@ extension Transaction {
     /// of one of its keys.
     public static func conflict(in steps: [Step]) -> Int? {
         var puts: [(key: [UInt8], index: Int)] = []
-        for (index, step) in steps.enumerated() {
-            if let key = step.putKey { puts.append((key, index)) }
+        var deletions: [(range: KeyRange, index: Int)] = []
+        puts.reserveCapacity(steps.count)
+        for index in steps.indices {
+            if let key = steps[index].putKey {
+                puts.append((key, index))
+            } else if let range = steps[index].deletedRange {
+                deletions.append((range, index))
+            }
         }
         if puts.isEmpty { return nil }
         puts.sort { one, other in
@@ -21,9 +27,9 @@ extension Transaction {
         for at in puts.indices.dropFirst() where puts[at].key == puts[at - 1].key {
             note(puts[at].index, puts[at - 1].index)
         }
+        if deletions.isEmpty { return first }
         let minima = SparseTable(puts.map(\.index))
-        for (index, step) in steps.enumerated() {
-            guard let range = step.deletedRange else { continue }
+        for (range, index) in deletions {
             let low = count(of: puts, before: range.start)
             let high = range.end.map { count(of: puts, before: $0) } ?? puts.count
             // A deletion may cover several puts. The first of them decides.

@@ -246,6 +246,7 @@ extension Store {
     private static func doubtAbsences(
         of keys: inout [ComparedKey], in gaps: [KeyGap], from old: PastPoint, to new: PastPoint
     ) {
+        if gaps.isEmpty { return }
         var (created, deleted, doubted) = (Tree(), Tree(), Tree())
         for key in keys {
             if case .changed(nil, _) = key.outcome { created.put(key.name) }

@@ -173,8 +173,11 @@ struct ChangeSet {
     /// Writes a past record's value again. The caller has checked the number of changes.
     mutating func restore(_ past: Record) {
         changesMax = .max
-        let (key, contentType) = (past.key, past.contentType)
-        past.withValue { _ = try? put(key.span, $0, contentType.span, expiry: .none) }
+        past.withKey { key in
+            past.withContentType { contentType in
+                past.withValue { _ = try? put(key, $0, contentType, expiry: .none) }
+            }
+        }
     }
 
     private mutating func list(

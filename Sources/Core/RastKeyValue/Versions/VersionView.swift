@@ -53,7 +53,7 @@ public struct VersionView {
     private func list(_ older: Range<Int>, _ newer: [Int]) -> VersionList {
         var versions: [KeptVersion] = []
         for index in older { versions.extendList(at: 0, with: archive.versions[index]) }
-        for version in recent.decisiveVersions(at: newer) { versions.extendList(at: 0, with: version) }
+        recent.forEachDecisiveVersion(at: newer) { versions.extendList(at: 0, with: $0) }
         return VersionList(versions)
     }
 
@@ -186,12 +186,15 @@ private struct RecentVersions {
 
     private func bucket(of hash: UInt32) -> Int { (Int(hash) &* firsts.count) &>> UInt32.bitWidth }
 
-    /// The versions at the positions of one key, without those that cannot affect its list.
-    func decisiveVersions(at positions: [Int]) -> [KeptVersion] {
-        guard positions.count > VersionList.countMax else { return positions.map { versions[$0] } }
+    /// Calls `body` with the versions at the positions of one key, except those that cannot affect its list.
+    func forEachDecisiveVersion(at positions: [Int], _ body: (KeptVersion) -> Void) {
+        guard positions.count > VersionList.countMax else {
+            for position in positions { body(versions[position]) }
+            return
+        }
         var selection = DecisiveVersions()
         for position in positions { selection.addCandidate(tags[position], at: position) }
-        return selection.select { versions[$0] }
+        for version in selection.select({ versions[$0] }) { body(version) }
     }
 
     /// The positions of a key's versions, in ascending order.

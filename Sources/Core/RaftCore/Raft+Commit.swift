@@ -68,8 +68,10 @@ extension Raft {
     /// Periodic work of a leader: heartbeats, check-quorum (thesis §6.2), unanswered appends, transfers that
     /// time out.
     mutating func tickLeader(into out: inout [RaftOutput]) {
-        guard let leadership else { return }
-        if now >= leadership.nextQuorumCheck {
+        guard let nextQuorumCheck = leadership?.nextQuorumCheck, let nextHeartbeat = leadership?.nextHeartbeat
+        else { return }
+        let lacksDiskSpace = leadership?.lacksDiskSpace == true
+        if now >= nextQuorumCheck {
             guard membership.isQuorum(where: isHeard) else {
                 becomeFollower(of: nil, in: term, into: &out)
                 return
@@ -86,20 +88,19 @@ extension Raft {
             }
         }
         tickMembership(into: &out)
-        if leadership.lacksDiskSpace {
+        if lacksDiskSpace {
             updateDiskSpace()
             if diskSpace != .plenty { handOverIfDue(into: &out) }
         }
         retryUnanswered(into: &out)
-        if now >= leadership.nextHeartbeat { startRound(into: &out) }
+        if now >= nextHeartbeat { startRound(into: &out) }
     }
 
     /// A peer that answers heartbeats may only wait for its disk. It gets an empty append, and rejects that
     /// if entries were lost.
     private mutating func retryUnanswered(into out: inout [RaftOutput]) {
-        guard let leadership else { return }
-        for at in leadership.peers.indices {
-            let peer = leadership.peers[at]
+        guard let peers = leadership?.peers else { return }
+        for (at, peer) in peers.enumerated() {
             // A late response to an abandoned append is counted as one to a later append. So the number in
             // flight alone is not reliable.
             let isUnanswered =

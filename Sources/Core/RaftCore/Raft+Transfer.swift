@@ -53,7 +53,7 @@ extension Raft {
     /// Tells the target to campaign, once it can win. If it does not win in time, this leader accepts
     /// proposals again.
     mutating func maybeSendTimeoutNow(into out: inout [RaftOutput]) {
-        guard let leadership, let transfer = leadership.transfer, !transfer.isTimeoutNowSent,
+        guard let transfer = leadership?.transfer, !transfer.isTimeoutNowSent, let leadership,
             let at = leadership.position(of: transfer.to)
         else { return }
         let target = leadership.peers[at]

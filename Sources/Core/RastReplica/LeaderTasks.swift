@@ -66,5 +66,6 @@ struct LeaderTasks: Sendable {
 
 extension Raft {
     /// This leader's view of a peer; nil on other nodes.
+    @inline(__always)
     func progress(of peer: NodeID) -> PeerProgress? { leadership?.peers.first { $0.id == peer } }
 }

@@ -211,8 +211,8 @@ public struct Replica: Sendable {
         waiting.unpark(applied: applied) { effects.append(.readable($0)) }
         waiting.release(through: store.revision, applied: applied) { effects.append(.readable($0)) }
         // The cache could not use the small gaps that a released copy leaves, so it gives way in advance.
-        let cacheBytesMax = settings.cacheBytesMax / (spareBytes < store.memoryBytes ? 2 : 1)
-        cache.trim(to: cacheBytesMax, keepingAfter: min(raft.durable, applied))
+        let givesWay = cache.memoryBytes > settings.cacheBytesMax / 2 && spareBytes < store.memoryBytes
+        cache.trim(to: settings.cacheBytesMax / (givesWay ? 2 : 1), keepingAfter: min(raft.durable, applied))
         noteLongEntries()
         progress.effortLeft = ApplyProgress.effortMax
     }

@@ -49,9 +49,11 @@ extension Store {
     ///
     /// The history is not included: see ``EventHistory/memoryBytes``. So a delete lowers this number at once,
     /// although an event may still hold the old value.
+    @inline(__always)
     public var memoryBytes: Int { tree.memoryBytes + leases.memoryBytes + storedReplies.memoryBytes }
 
     /// The part of ``memoryBytes`` that belongs to keys and leases.
+    @inline(__always)
     public var dataMemoryBytes: Int { tree.memoryBytes + leases.memoryBytes }
 
     /// The part of ``memoryBytes`` that belongs to a key; 0 if it is absent. O(log n).
@@ -60,6 +62,7 @@ extension Store {
     }
 
     /// The part of ``memoryBytes`` that belongs to replies stored under idempotency keys.
+    @inline(__always)
     public var storedReplyMemoryBytes: Int { storedReplies.memoryBytes }
 }
 

@@ -19,6 +19,7 @@ extension Store {
     }
 
     /// The most memory that the watch history and the versions add to ``memoryBytes``.
+    @inline(__always)
     public var pastMemoryBytes: Int { history.memoryBytes + versions.bytes }
 
     /// A copy whose remaining TTLs count from a later cluster time, as they would for a new entry.

@@ -98,14 +98,15 @@ extension Replica {
         _ encode: (ClusterTime, inout [UInt8]) -> Void
     ) -> RequestFailure? {
         let (index, owner) = (raft.log.lastIndex.next, idempotencyKey?.owner ?? 0)
-        let isOverwrite = !key.isEmpty && growth.bytes <= store.memoryBytes(ofKey: key)
-        let isHarmless =
-            isOverwrite && applied >= storeLimit.lastTrial && raft.log.term(at: applied) == raft.term
+        // The key is looked up only if a limit is near.
+        func isOverwrite() -> Bool { !key.isEmpty && growth.bytes <= store.memoryBytes(ofKey: key) }
+        let hasAppliedTrials = applied >= storeLimit.lastTrial && raft.log.term(at: applied) == raft.term
         if idempotencyKey?.largeBytesMax ?? 0 > 0 { storeLimit.lastLargeReply = index }
         let large = storeLimit.proposedLargeBytes(in: store)
         let taken = storeLimit.countedBytes(of: store, addedReplyBytes: large) + proposedGrowthBytes
         let fits =
-            growth.bytes == 0 || isHarmless || storeLimit.hasRoom(for: keys, upTo: taken + growth.bytes)
+            growth.bytes == 0 || storeLimit.hasRoom(for: keys, upTo: taken + growth.bytes)
+            || hasAppliedTrials && isOverwrite()
         let replyFits =
             idempotencyKey.map {
                 storeLimit.admits(
@@ -113,6 +114,7 @@ extension Replica {
             } ?? true
         storeLimit.quotas.follow(store, in: raft.term, lastIndex: raft.log.lastIndex, cache)
         var charges = storeLimit.quotas.charges(of: keys, key: key, bytes: growth.bytes)
+        let isHarmless = !charges.isEmpty && hasAppliedTrials && isOverwrite()
         if fits, replyFits, storeLimit.quotas.admits(charges, isHarmless: isHarmless, in: store) {
             storeLimit.quotas.record(charges, at: index)
             storeLimit.shares.reserve(growth.answerBytes, for: owner, at: index)
@@ -151,7 +153,7 @@ extension Replica {
         storeLimit.quotas.record(charges, at: index)
         storeLimit.shares.reserve(reply, for: owner, at: index)
         storeLimit.projection?.store = after
-        if !isOverwrite || after.dataMemoryBytes > before.dataMemoryBytes { storeLimit.lastTrial = index }
+        if !isOverwrite() || after.dataMemoryBytes > before.dataMemoryBytes { storeLimit.lastTrial = index }
         return nil
     }
 
@@ -162,12 +164,12 @@ extension Replica {
     mutating func maintainStoreLimit() {
         storeLimit.trialEffortLeft = StoreLimit.trialEffortMax
         storeLimit.dropProjection(unlessOf: applied, in: raft.term)
-        defer { storeLimit.warn(about: store, plus: proposedGrowthBytes, &effects) }
         storeLimit.shares.expire(by: now)
-        guard raft.role == .leader else {
-            storeLimit.leastDataBytes = .max
-            return
-        }
+        if raft.role == .leader { proposeReplyExpiry() } else { storeLimit.leastDataBytes = .max }
+        storeLimit.warn(about: store, plus: proposedGrowthBytes, &effects)
+    }
+
+    private mutating func proposeReplyExpiry() {
         guard let expiry = store.nextReplyExpiry, applied >= storeLimit.lastReplyExpiry,
             clusterTime.milliseconds > expiry.milliseconds + Self.replyExpiryDelay,
             mayProposeUpkeep, let place = proposeEntry()

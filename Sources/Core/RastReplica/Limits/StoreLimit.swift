@@ -46,6 +46,7 @@ struct StoreLimit: Sendable {
     }
 
     /// The memory that counts toward the limit, if replies grow by `addedReplyBytes`.
+    @inline(__always)
     func countedBytes(of store: borrowing Store, addedReplyBytes: Int = 0) -> Int {
         store.dataMemoryBytes + max(0, store.storedReplyMemoryBytes + addedReplyBytes - replyBytes)
     }
@@ -90,6 +91,7 @@ struct StoreLimit: Sendable {
     }
 
     /// Reports when a full store takes writes again.
+    @inline(__always)
     mutating func warn(about store: borrowing Store, plus proposed: Int, _ out: inout [Effect]) {
         let bytes = countedBytes(of: store)
         if warnings.isOver(bytes + proposed, of: bytesMax) { out.append(.report(.storeBelowLimit)) }

@@ -91,8 +91,8 @@ public struct MemberSurvey {
     /// at which other machines reach it.
     private func reachableURLs(in report: NodeReport) -> MemberURLs {
         func isLoopback(_ url: String) -> Bool {
-            let host = url.drop { $0 != "/" }
-            return ["//127.", "//localhost:", "//[::1]:"].contains { host.hasPrefix($0) }
+            let host = url.utf8.drop { $0 != UInt8(ascii: "/") }
+            return ["//127.", "//localhost:", "//[::1]:"].contains { host.starts(with: $0.utf8) }
         }
         let known = contacts[report.node]?.peerURL ?? raft.membership.roster[report.node]?.urls.peer
         guard isLoopback(report.urls.peer), let known, !isLoopback(known), raft.membership.all.count > 1

@@ -24,7 +24,7 @@ struct LogCache: Sendable {
     private(set) var bytes = 0
     /// The memory of all closed blocks. It is computed from requested capacities, not from the allocator's
     /// sizes, so that simulations are reproducible.
-    private var memoryBytes = 0
+    private(set) var memoryBytes = 0
     /// The capacity of a new block: 1.25 times the size of the last one, at most 256 KiB.
     private var expectedBytes = 256
 
@@ -122,6 +122,8 @@ struct LogCache: Sendable {
     {
         guard var at = position(of: after.next) else { return nil }
         var slices: [ByteSlice] = []
+        // A follower outside the quorum gets many small blocks at a time.
+        slices.reserveCapacity(min(blocks.count - at, 64))
         var taken = after
         var bytes = 0
         while taken < through, at < blocks.count {

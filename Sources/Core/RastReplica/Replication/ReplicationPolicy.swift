@@ -43,6 +43,7 @@ struct ReplicationPolicy: Sendable {
     }
 
     /// Whether a follower gets the entries after `sent` now.
+    @inline(__always)
     mutating func sendsEntries(
         to id: NodeID, after sent: LogIndex, in raft: borrowing Raft, _ settings: borrowing Replica.Options
     ) -> Bool {
@@ -83,6 +84,7 @@ struct ReplicationPolicy: Sendable {
     }
 
     /// Whether the members that made the last commit are a quorum of the present configuration.
+    @inline(__always)
     private func isLastQuorumValid(in raft: borrowing Raft) -> Bool {
         let leader = raft.id
         return raft.membership.isQuorum { voter in

@@ -132,13 +132,15 @@ extension Replica {
         let entries = applied - (snapshot?.id.index ?? .zero)
         let isLong = bytes >= settings.snapshotBytes || entries >= settings.snapshotEntries
         if disk.isSpaceShort { return isLong || bytes >= max(Self.shortSpaceLogBytes, nextSnapshotBytes) }
+        let work = entries + Self.workPerEffort * UInt64(max(0, store.effort - nextSnapshot.coveredEffort))
+        // Each iteration asks, and reading the store's size copies the store.
+        guard isLong || work >= settings.snapshotEntries else { return false }
         // After large deletes, the next snapshot is smaller than the last one. Base64 or the escapes of JSON
         // seldom double the size of the data.
         let stateBytes = min(Int(snapshot?.bytes ?? 0), 2 * store.memoryBytes)
         let grownBytes = settings.growsSnapshotBytes ? stateBytes / 2 * 3 : 0
         if bytes >= max(settings.snapshotBytes, grownBytes) { return true }
         guard settings.growsSnapshotEntries else { return entries >= settings.snapshotEntries }
-        let work = entries + Self.workPerEffort * UInt64(max(0, store.effort - nextSnapshot.coveredEffort))
         let workMax = max(settings.snapshotEntries, UInt64(stateBytes / Self.snapshotBytesPerWork))
         return work >= workMax && now >= nextSnapshot.workPauseEnd
     }

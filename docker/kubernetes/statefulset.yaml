@@ -91,7 +91,7 @@ spec:
             - --peer-tls-cert=/tls/tls.crt
             - --peer-tls-key=/tls/tls.key
             - --peer-tls-ca=/tls/ca.crt
-            # This CA may also issue certificates to other services, which must not become members.
+            # Admits new pods, but not the other services that the CA may certify.
             - --peer-allow-name=*.rast-peers.$(NAMESPACE).svc
             - --tokens=/tokens/tokens.json
             # Clients outside, for example with `kubectl port-forward`, cannot resolve the leader's name.

@@ -96,7 +96,7 @@ export function checkedTtl({ ttl, ttlMs }) {
   if (ttl !== undefined && ttlMs !== undefined) throw new TypeError('ttl and ttlMs cannot be combined');
   if (typeof ttl === 'string') return ttl;
   const ms = ttl === undefined ? ttlMs : 1000 * ttl;
-  // The API accepts at most nine digits of milliseconds.
+  // Nodes of 0.10.0 accept at most nine digits of milliseconds.
   return ms === undefined ? undefined : `${Math.round(ms) / 1000}s`;
 }
 

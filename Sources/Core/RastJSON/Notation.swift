@@ -137,7 +137,7 @@ private struct DecimalNumber {
     /// In units of 1/``scale``.
     private var fraction: UInt64 = 0
     private(set) var scale: UInt64 = 1
-    /// Whether it is below 10^9, begins and ends with a digit, and has at most six decimals.
+    /// Whether it is below 10^12, begins and ends with a digit, and has at most six decimals.
     private(set) var isCanonical = false
 
     /// Reads from `index` on, and moves it behind the number.
@@ -158,7 +158,7 @@ private struct DecimalNumber {
             index += 1
         }
         guard hasWhole || scale > 1 else { return nil }
-        isCanonical = hasWhole && whole < 1_000_000_000 && scale <= 1_000_000 && hasPoint == (scale > 1)
+        isCanonical = hasWhole && whole < 1_000_000_000_000 && scale <= 1_000_000 && hasPoint == (scale > 1)
     }
 
     /// The product, rounded down; nil if it overflows.

@@ -10,7 +10,8 @@ struct NotationTests {
             ("500ms", 500, true), ("1.5", 1_500, true), ("2d", 172_800_000, true),
             ("1h30m", 5_400_000, false),
             ("1d 1s", 86_401_000, false), ("30 s", 30_000, false), (".5s", 500, false), ("2.s", 2_000, false),
-            ("0.12345678901234567s", 123, false), ("1000000000ms", 1_000_000_000, false),
+            ("0.12345678901234567s", 123, false), ("1209600000ms", 1_209_600_000, true),
+            ("1000000000000ms", 1_000_000_000_000, false),
             (" 1s\r", 1_000, false),
         ] as [(String, UInt64, Bool)])
     func durations(text: String, milliseconds: UInt64, isStrict: Bool) {

@@ -119,7 +119,7 @@ def expiry_query(ttl: str | float | None, lease: str | int | None) -> dict[str, 
     query = {}
     if ttl is not None:
         check_type("ttl", ttl, str, int, float)
-        # Nodes accept at most nine digits before the point, which in milliseconds is less than 12 days.
+        # Nodes of 0.10.0 accept at most nine digits before the point, which in milliseconds is less than 12 days.
         query["ttl"] = ttl if isinstance(ttl, str) else f"{ttl:.3f}s"
     if lease is not None:
         check_type("lease", lease, str, int)

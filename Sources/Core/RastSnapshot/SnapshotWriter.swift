@@ -30,6 +30,9 @@ public struct SnapshotWriter: Sendable {
     private var writeBytes = SnapshotWriter.writeBytesMin
     private static let writeBytesMin = 128 << 10
     private static let writeBytesMax = 1 << 20
+    /// The limit while longer writes hardly lengthen a sync, as on a disk that is far away.
+    private static let distantWriteBytesMax = 8 << 20
+    private var shortestSyncNanoseconds = UInt64.max
     private static let slowSyncNanoseconds: UInt64 = 5_000_000
 
     public init(
@@ -71,8 +74,10 @@ public struct SnapshotWriter: Sendable {
     public mutating func took(nanoseconds: UInt64) {
         guard case .rows = phase, offset > 0, unsynced == 0 else { return }
         let isSlow = nanoseconds > Self.slowSyncNanoseconds
-        writeBytes =
-            isSlow ? min(2 * writeBytes, Self.writeBytesMax) : max(writeBytes / 2, Self.writeBytesMin)
+        shortestSyncNanoseconds = min(shortestSyncNanoseconds, nanoseconds)
+        let isDistant = nanoseconds < shortestSyncNanoseconds + shortestSyncNanoseconds / 4
+        let bytesMax = isDistant ? Self.distantWriteBytesMax : Self.writeBytesMax
+        writeBytes = isSlow ? min(2 * writeBytes, bytesMax) : max(writeBytes / 2, Self.writeBytesMin)
     }
 
     private mutating func write() -> DiskAction {

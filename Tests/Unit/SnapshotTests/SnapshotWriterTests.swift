@@ -17,7 +17,9 @@ import Testing
     }
 
     /// The file when it gets its name, and the number of bytes between two syncs.
-    private func written(took nanoseconds: UInt64?) -> (bytes: [UInt8], syncedRanges: [Int]) {
+    private func written(
+        took nanoseconds: UInt64?, perByte: UInt64 = 0
+    ) -> (bytes: [UInt8], syncedRanges: [Int]) {
         let store = store()
         var writer = SnapshotWriter(store.metadata(), of: store)
         var bytes: [UInt8] = []
@@ -43,7 +45,9 @@ import Testing
             case .syncFolder(.snapshot): #expect(isNamed)
             default: Issue.record("\(action)")
             }
-            if let nanoseconds { writer.took(nanoseconds: nanoseconds) }
+            if let nanoseconds {
+                writer.took(nanoseconds: nanoseconds + perByte * UInt64(syncedRanges.last ?? 0))
+            }
         }
         #expect(isNamed)
         return (bytes, syncedRanges)
@@ -86,9 +90,16 @@ import Testing
             #expect(syncedRanges.dropLast().allSatisfy { $0 == Self.writeBytesMin })
             #expect(try #require(syncedRanges.last) < Self.writeBytesMin)
         }
-        let (bytes, syncedRanges) = written(took: 20_000_000)
+        let (bytes, syncedRanges) = written(took: 5_000_000, perByte: 50)
         #expect(bytes == expected)
         #expect(syncedRanges.starts(with: [1, 2, 4, 8, 8].map { $0 * Self.writeBytesMin }))
+    }
+
+    @Test("a disk whose syncs take equally long for any size gets more than 1 MiB per sync")
+    func distantDisk() {
+        let (_, syncedRanges) = written(took: 600_000_000, perByte: 10)
+        #expect(syncedRanges.dropLast() == [1, 2, 4, 8].map { $0 * Self.writeBytesMin })
+        #expect(syncedRanges.last ?? 0 > 1 << 20)
     }
 }
 

@@ -47,6 +47,9 @@ struct Instructions {
         try count("gRPC Range, on the leader, in batches of \(batch)", .leader, &cluster, key) {
             try $0.call("KV/Range", $1.map { [1: .bytes($0)] })
         }
+        try count("HTTP/2 GET, on the leader, in batches of \(batch)", .leader, &cluster, key) {
+            try $0.get(paths: $1.map { "/kv/" + String(decoding: $0, as: UTF8.self) })
+        }
         try count("PUT, parsed only", .leader, &cluster, put) { try $0.parse($1) }
         try count("GET, parsed only", .leader, &cluster, get) { try $0.parse($1) }
         cluster.addReaders()

@@ -117,13 +117,21 @@ struct LocalTestCluster {
 
     /// Serves calls of gRPC that arrive with one read. All of them must succeed.
     func call(_ method: String, _ messages: [ProtobufMessage]) throws {
-        let streams = messages.map { grpc.client.call(method, $0, []) }
+        try serve(streams: messages.map { grpc.client.call(method, $0, []) }) { $0.grpcStatus == 0 }
+    }
+
+    /// The same for GETs over HTTP/2.
+    func get(paths: [String]) throws {
+        try serve(streams: paths.map { grpc.client.open("GET", $0) }) { $0.status == 200 }
+    }
+
+    private func serve(streams: [ReceivedStream], _ isSuccess: (ReceivedStream) -> Bool) throws {
         grpc.pipe.unread += Swift.exchange(&grpc.client.output, with: [])
         iterate(reading: [grpc.pipe])
         grpc.client.receive(grpc.pipe.written)
         grpc.pipe.written.removeAll(keepingCapacity: true)
-        let answered = streams.count { $0.grpcStatus == 0 }
-        guard answered == messages.count else { throw UnexpectedResult.answers(answered) }
+        let answered = streams.count(where: isSuccess)
+        guard answered == streams.count else { throw UnexpectedResult.answers(answered) }
     }
 
     private func iterate(reading pipes: ArraySlice<MemoryPipe>) {

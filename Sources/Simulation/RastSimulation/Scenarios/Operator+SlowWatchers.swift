@@ -159,11 +159,11 @@ extension Operator {
         expect("the follower has lost its leader") { _ in follower.process?.service.state.hasLeader != true }
         then { [self] in
             watches[0].written = []
-            watches.append(checker.open("/watch?key=idle&since=1", fields, at: follower))
+            watches += ["", "&since=1"].map { checker.open("/watch?key=idle\($0)", fields, at: follower) }
         }
         wait(1_100...1_200)
         then { [self] in
-            if watches.contains(where: hasProgress) {
+            if watches.contains(where: { $0.written.contains(text: " 200 ") || hasProgress($0) }) {
                 world.fail("health: n\(follower.number) is cut off, but reports progress")
             }
             network.isolated = nil

@@ -206,9 +206,8 @@ public struct Frontend: ~Copyable {
 
     /// Cuts off responses whose copies of the store hold too much memory.
     private mutating func limitPins(of service: inout Service) {
-        let revoked = service.pins.revoke(
-            beyond: calls.shares.pinnedBytesMax(besideBuffers: identity.group.bufferBytes),
-            spareBytes: service.copyRoomBytes, at: now)
+        let revoked = service.revokePins(
+            beyond: calls.shares.pinnedBytesMax(besideBuffers: identity.group.bufferBytes), at: now)
         identity.group.publish(service.pins, revoked: revoked)
         if revoked == 0 { return }
         for number in identity.group.shares.indices.dropFirst() { calls.host.wake(frontend: number) }

@@ -40,14 +40,13 @@ struct StoreUpkeep: Sendable {
     mutating func relocate(_ store: inout Store, hasSecondStore: Bool) {
         guard var progress = relocation.take() else { return }
         for _ in 0..<Self.relocationSteps {
+            let bytesLeft = (batchBytesMax ?? 0) - progress.heldBytes(beside: store)
             // A snapshot would keep the old records, and a received one replaces them.
-            guard let bytesMax = batchBytesMax, !hasSecondStore, !isRelocationComplete,
-                progress.heldBytes(beside: store) < bytesMax
-            else {
+            guard bytesLeft > 0, !hasSecondStore, !isRelocationComplete else {
                 batchBytesMax = nil
                 break
             }
-            isRelocationComplete = !store.relocate(&progress)
+            isRelocationComplete = !store.relocate(&progress, bytesMax: bytesLeft)
         }
         relocation = progress
     }

@@ -38,18 +38,18 @@ public struct Relocation: Sendable {
 }
 
 extension Store {
-    /// Moves the next few hundred records. The content stays the same, and commands may be applied between
-    /// the calls.
+    /// Moves the next few hundred records, or about `bytesMax` of keys if that is less. The content stays the
+    /// same, and commands may be applied between the calls.
     ///
     /// - Returns: false if no record is left.
-    public mutating func relocate(_ relocation: inout Relocation) -> Bool {
+    public mutating func relocate(_ relocation: inout Relocation, bytesMax: Int = .max) -> Bool {
         // The other phases move little in all, so the size of a full step is exact enough for them.
         var bytes = EventHistory.chunkBytes
         defer { relocation.movedBytes += bytes }
         switch relocation.phase {
         case .keys(let range):
             bytes = 0
-            let rest = tree.replaceFirst(in: range) { record in
+            let rest = tree.replaceFirst(in: range, bytesMax: bytesMax) { record in
                 bytes += min(record.countedBytes, Record.relocatedBytesMax)
                 let moved = record.relocated
                 leases.updateIndexes(from: record, to: moved)
@@ -92,13 +92,15 @@ extension Event {
 extension Tree {
     /// Replaces those among the first few hundred records of a range for which `replacement` returns a record
     /// with the same key. Returns the rest of the range, or nil if nothing was left.
-    mutating func replaceFirst(in range: KeyRange, _ replacement: (Record) -> Record?) -> KeyRange? {
+    mutating func replaceFirst(
+        in range: KeyRange, bytesMax: Int = .max, _ replacement: (Record) -> Record?
+    ) -> KeyRange? {
         var records: [Record] = []
         var bytes = 0
         forEach(in: range, limit: EventHistory.chunkEvents) { record in
             records.append(record)
-            bytes += min(record.byteCount, Record.relocatedBytesMax)
-            return bytes < EventHistory.chunkBytes
+            bytes += min(record.countedBytes, Record.relocatedBytesMax)
+            return bytes < min(bytesMax, EventHistory.chunkBytes)
         }
         for record in records {
             if let new = replacement(record) { put(new) }
@@ -110,6 +112,9 @@ extension Tree {
 extension Record {
     /// A larger record fills most of its pages wherever it is.
     fileprivate static let relocatedBytesMax = 16 << 10
+
+    /// Whether both are one allocation, and not merely equal.
+    public func sharesMemory(with other: Record) -> Bool { storage === other.storage }
 
     /// An equal record, in a new allocation unless it is large.
     var relocated: Record { byteCount <= Self.relocatedBytesMax ? copy() : self }

@@ -34,6 +34,10 @@ extension Replica {
     /// whichever member leads.
     public var storeBytesMax: Int { storeLimit.bytesMax }
 
+    /// The memory of the store with its history and versions. Inlined, this would copy the store.
+    @inline(never)
+    public var usedDataBytes: Int { store.memoryBytes + store.pastMemoryBytes }
+
     /// Follows the members and their reports. A member without a report counts as small as the smallest one.
     mutating func reviewStoreLimit() {
         let members = seatedMembers

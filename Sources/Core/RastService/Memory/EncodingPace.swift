@@ -31,6 +31,9 @@ struct EncodingPace {
 
     /// After this time without progress, the disk probably hangs, and the encoder is given up.
     private static let stalledTimeMax = Interval.milliseconds(3_000)
+    /// A slow disk gets the time of this many syncs instead. A snapshot needs three for its first chunk, and
+    /// each may wait for one of the log.
+    private static let stalledSyncsMax: UInt64 = 8
     private static let retryTime = Interval.milliseconds(1_000)
 
     init(_ encoder: SharedEncoder, pin: StorePin, backup: BackupStream? = nil) {
@@ -66,11 +69,12 @@ struct EncodingPace {
     }
 
     /// Counts the time for which entries have waited. Returns whether the encoder has stalled.
-    mutating func hasStalled(afterWaiting time: Interval) -> Bool {
+    mutating func hasStalled(afterWaiting time: Interval, syncTime: Interval) -> Bool {
         let bytes = encoder.encodedBytes
         let hasAdvanced = exchange(&encodedBytes, with: bytes) != bytes
         stalledTime = Interval(
             nanoseconds: hasAdvanced || !isHurried ? 0 : stalledTime.nanoseconds + time.nanoseconds)
         return stalledTime >= Self.stalledTimeMax
+            && stalledTime.nanoseconds >= Self.stalledSyncsMax * syncTime.nanoseconds
     }
 }

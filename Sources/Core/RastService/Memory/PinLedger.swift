@@ -36,6 +36,8 @@ public struct PinLedger {
         var isPast = false
         /// The part of ``pastBytes`` that the store may have dropped since.
         var droppedPastBytes = 0
+        /// It keeps the old records of a relocation's batch alive, which no cost includes.
+        var holdsMovedRecords = false
 
         var heldPastBytes: Int { pin.holdsPast ? pastBytes : 0 }
     }
@@ -66,6 +68,8 @@ public struct PinLedger {
 
     /// Begins to count a copy of the store as it is now.
     public mutating func pin(_ store: borrowing Store) -> StorePin {
+        // Without copies, there was nothing to count since the last update.
+        if copies.isEmpty { see(store) }
         let pin = StorePin(bytesMax: Self.size(of: store))
         let pastBytes = store.pastMemoryBytes + store.storedReplyMemoryBytes
         copies.append(PinnedCopy(pin: pin, revision: store.revision, pastBytes: pastBytes))
@@ -88,6 +92,13 @@ public struct PinLedger {
     /// A snapshot has replaced the store, so the copies share nothing with it.
     mutating func noteStoreReplaced() { isStoreReplaced = true }
 
+    /// A batch of a relocation has ended.
+    mutating func noteRecordsMoved() {
+        for index in copies.indices { copies[index].holdsMovedRecords = true }
+    }
+
+    var holdsMovedRecords: Bool { copies.contains { $0.holdsMovedRecords } }
+
     private static func size(of store: borrowing Store) -> Int {
         store.memoryBytes - store.storedReplyMemoryBytes
     }
@@ -96,13 +107,10 @@ public struct PinLedger {
 
     /// Counts the writes since the last call.
     public mutating func update(to store: borrowing Store) {
-        defer {
-            seen = (store.revision, store.appliedIndex, Self.size(of: store), store.history.writtenBytes)
-            isStoreReplaced = false
-        }
         let before = bytes
         hasHeldMemory = before > 0
         if copies.isEmpty { return }
+        defer { see(store) }
         removeEnded()
         if !copies.isEmpty, store.appliedIndex != seen.index || isStoreReplaced { countReleases(in: store) }
         let oldest = max(store.history.floor, store.history.previousFloor ?? store.history.floor)
@@ -121,6 +129,11 @@ public struct PinLedger {
         }
         addUp()
         hasHeldMemory = before > 0 || bytes > 0
+    }
+
+    private mutating func see(_ store: borrowing Store) {
+        seen = (store.revision, store.appliedIndex, Self.size(of: store), store.history.writtenBytes)
+        isStoreReplaced = false
     }
 
     private mutating func removeEnded() {
@@ -230,6 +243,17 @@ public struct PinLedger {
     }
 
     // Revoking --------------------------------------------------------------------------------------------
+
+    /// Revokes the responses that hold moved records and have waited for their clients for `nanoseconds`.
+    /// Returns their number.
+    mutating func revokeHoldersOfMovedRecords(afterWaiting nanoseconds: UInt64, at now: UInt64) -> Int {
+        let slow = copies.filter {
+            $0.holdsMovedRecords && !$0.isPaced && !$0.pin.isRevoked
+                && $0.pin.waitedTime(at: now) >= nanoseconds
+        }
+        for copy in slow { copy.pin.revoke() }
+        return slow.count
+    }
 
     /// Revokes the pins that have waited longest for their clients, until the others are within the limits.
     ///

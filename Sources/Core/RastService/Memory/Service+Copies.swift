@@ -40,12 +40,10 @@ struct CopyRecord {
 }
 
 extension Service {
-    private var usedDataBytes: Int { replica.store.memoryBytes + replica.store.pastMemoryBytes }
-
     /// The memory that is not planned for anything else, while the process really has it.
     private var spareDataBytes: Int {
         let isTaken = resident.isHigh || replica.isStoreReleased
-        return isTaken ? 0 : max(0, settings.memory.dataBytes - usedDataBytes)
+        return isTaken ? 0 : max(0, settings.memory.dataBytes - replica.usedDataBytes)
     }
 
     /// The memory that copies of the store may keep alive.
@@ -54,7 +52,7 @@ extension Service {
     /// The bytes of further writes that a leader may propose. An entry that waits for memory holds up all
     /// later writes and reads, so those in flight must fit, also if a snapshot begins now.
     var affordableWriteBytes: Int {
-        guard replica.raft.leadership != nil else { return .max }
+        guard replica.raft.role == .leader else { return .max }
         let inFlight = replica.backlog.writeBytes
         if copies.isHurried, pins.paced.bytesMax > copyRoomBytes {
             return replica.progress.memoryLeft - inFlight
@@ -94,7 +92,7 @@ extension Service {
     /// Otherwise the file is verified first, because the store cannot be brought back once it is released.
     mutating func openIncomingSnapshot() {
         let needed = replica.incomingSnapshotBytes * CopyRecord.memoryPerFileByte
-        let isStoreSmall = usedDataBytes + pins.totalBytes <= settings.memory.copyBytesMin
+        let isStoreSmall = replica.usedDataBytes + pins.totalBytes <= settings.memory.copyBytesMin
         let fits = isStoreSmall || needed <= copyRoomBytes - pins.totalBytes
         tasks.append(.openSnapshot(keepsRecords: fits))
     }
@@ -123,9 +121,10 @@ extension Service {
         let isWaiting = replica.waitsForMemory || queue.waitsForMemory || copies.isLoadDue
         let waited =
             isWaiting ? min(now - copies.reviewedAt, CopyRecord.reviewGapMax) : Interval(nanoseconds: 0)
+        let syncTime = Interval(nanoseconds: (replica.syncMicroseconds(of: node) ?? 0) * 1_000)
         for var encoding in exchange(&copies.encodings, with: []) {
             if encoding.reviewFile(at: now) { pins.setPaced(encoding.retryAt == nil, encoding.pin) }
-            if encoding.hasStalled(afterWaiting: waited) { giveUp(encoding) }
+            if encoding.hasStalled(afterWaiting: waited, syncTime: syncTime) { giveUp(encoding) }
             guard encoding.hasEnded else {
                 copies.encodings.append(encoding)
                 continue
@@ -149,7 +148,7 @@ extension Service {
         let (held, heldMax) = pins.paced
         let free = room - held
         let inFlight = replica.backlog.writeBytes
-        if copies.isLoadDue || heldMax > room && held + inFlight > room / 3 {
+        if copies.isLoadDue || resident.isCritical || heldMax > room && held + inFlight > room / 3 {
             hurryEncodings(freeBytes: free - inFlight)
         }
         guard heldMax > room else { return max(free, room / 2) }

@@ -59,35 +59,26 @@ struct MemoryReclaimer {
     mutating func check(_ service: inout Service, now: UInt64) {
         guard now >= nextCheck, MallocHeap.isOwned else { return }
         nextCheck = now + Self.second / 50
-        let conditions = Conditions(
-            hasCopies: !service.pins.isEmpty, isShort: service.resident.isHigh,
-            memoryBytes: service.settings.memory.processBytes ?? 1 << 50)
-        advance(&service.replica, conditions, now: now)
+        advance(&service, now: now)
     }
 
-    private struct Conditions {
-        /// Responses refer to the present records, so moving these would duplicate them.
-        let hasCopies: Bool
-        let isShort: Bool
-        let memoryBytes: Int
-    }
-
-    private mutating func advance(_ replica: inout Replica, _ conditions: Conditions, now: UInt64) {
-        let store = replica.store.memoryBytes
+    private mutating func advance(_ service: inout Service, now: UInt64) {
+        let isShort = service.resident.isHigh
+        let store = service.replica.store.memoryBytes
         // Events and versions share records.
-        let history = max(replica.store.history.memoryBytes, replica.store.versions.bytes)
+        let history = max(service.replica.store.history.memoryBytes, service.replica.store.versions.bytes)
         peak = (max(peak.store, store), max(peak.history, history))
-        cachePeak = max(cachePeak, replica.logCacheBytes)
+        cachePeak = max(cachePeak, service.replica.logCacheBytes)
         switch phase {
         case .idle:
             let hasLostAQuarter = store + Self.storeMarginBytes < peak.store / 4 * 3
             let hasLostHalfItsHistory = history + Self.historyMarginBytes < peak.history / 2
             let hasShrunk = hasLostAQuarter || hasLostHalfItsHistory
-            if !conditions.isShort { rescueInterval = Self.rescueIntervals.lowerBound }
-            let needsRescue = conditions.isShort && now >= nextRescue
+            if !isShort { rescueInterval = Self.rescueIntervals.lowerBound }
+            let needsRescue = isShort && now >= nextRescue
             guard hasShrunk || needsRescue || now >= retryAt else {
                 // Steady writes empty only half of the cache at a time, and reuse its memory.
-                guard replica.logCacheBytes + Self.cacheMarginBytes < cachePeak / 4 else { return }
+                guard service.replica.logCacheBytes + Self.cacheMarginBytes < cachePeak / 4 else { return }
                 cachePeak = 0
                 phase = release(Locked(nil), needed: store + history).map { .releasingCache($0) } ?? .idle
                 return
@@ -101,41 +92,42 @@ struct MemoryReclaimer {
         case .releasingCache(let result):
             if result.withLock({ $0 != nil }) { phase = .idle }
         case .shrinking(let before):
-            guard conditions.isShort || store >= before - before / 64 && !replica.hasSecondStore else {
+            guard isShort || store >= before - before / 64 && !service.replica.hasSecondStore else {
                 nextCheck = now + Self.second / 2
                 phase = .shrinking(to: store)
                 return
             }
             peak = (store, history)
-            replica.releaseLogCache()
+            service.replica.releaseLogCache()
             phase = release(Locked(nil), needed: store + history).map { .releasing($0) } ?? .idle
         case .releasing(let result):
             guard let resident = result.withLock({ $0 }) else { return }
             // The history shares records with the store, so the larger one is a lower bound.
-            let isSmall = !conditions.isShort && resident <= Self.programBytes + max(store, history) / 2 * 3
+            let isSmall = !isShort && resident <= Self.programBytes + max(store, history) / 2 * 3
             retryAt = isSmall || now >= retryAt ? .max : now + 60 * Self.second
             nextRescue = now + rescueInterval
-            let moves = replica.hasUnmovedRecords || !isSmall && relocations < Self.relocationsMax
+            let moves = service.replica.hasUnmovedRecords || !isSmall && relocations < Self.relocationsMax
             phase = moves ? .awaitingCopies : .idle
         case .awaitingCopies:
-            guard !replica.hasSecondStore, !conditions.hasCopies else {
+            guard service.mayRelocate else {
                 // Free pages can be released meanwhile.
-                if conditions.isShort, now >= nextRescue { phase = .idle }
+                if isShort, now >= nextRescue { phase = .idle }
                 return
             }
-            if !replica.hasUnmovedRecords { relocations += 1 }
+            if !service.replica.hasUnmovedRecords { relocations += 1 }
+            let memoryBytes = service.settings.memory.processBytes ?? 1 << 50
             // Half of the free memory stays for writes and connections.
-            let free = (conditions.memoryBytes / 4 * 3 - Self.residentBytes) / 2
-            prepareBatch(of: max(free, conditions.memoryBytes / 32), needed: store + history)
+            let free = (memoryBytes / 4 * 3 - Self.residentBytes) / 2
+            prepareBatch(of: max(free, memoryBytes / 32), needed: store + history)
         case .fillingGaps(let result):
             guard let bytesMax = result.withLock({ $0 }) else { return }
-            replica.relocateStore(bytesMax: bytesMax)
+            service.replica.relocateStore(bytesMax: bytesMax)
             phase = .relocating
         case .relocating:
             // The other thread must get the last reference.
-            let garbage = Locked(replica.takeRelocatedStore())
+            let garbage = Locked(service.takeRelocatedStore())
             guard garbage.withLock({ $0 != nil }) else { return }
-            replica.releaseLogCache()
+            service.replica.releaseLogCache()
             phase = release(garbage, needed: store + history).map { .releasing($0) } ?? .idle
         }
     }

@@ -16,8 +16,11 @@ extension SimulatedCluster {
         memory.dataBytes = plan.seed / 6 % 3 == 0 ? 48 << 10 : 0
         memory.copyBytesMin = 512 << (plan.seed / 18 % 4)
         memory.chunkBytes = 512 << (plan.seed / 72 % 3)
+        memory.processBytes = Self.processBytes
         return memory
     }
+
+    private static let processBytes = 64 << 20
 
     /// The further time that a step of a snapshot takes. Sometimes its disk hangs.
     func drawEncodingDelay(on node: Machine) -> UInt64 {
@@ -30,15 +33,42 @@ extension SimulatedCluster {
         guard hasShortMemory, world.now < world.runEnd else { return }
         world.after(world.random.draw(200 * millisecond...2_000 * millisecond)) { [self] in
             let node = nodes[world.random.index(nodes.count)]
-            let isBackup = world.random.happens(600_000)
-            deliver(ProcessInput { [self] in isBackup ? beginBackup(node, $0) : relocate($0) }, to: node)
+            if world.random.happens(600_000) {
+                deliver(ProcessInput { [self] in beginBackup(node, $0) }, to: node)
+            } else {
+                fragmentMemory(of: node)
+            }
             scheduleCopies()
         }
     }
 
-    private func relocate(_ process: NodeProcess) {
-        _ = process.replica.takeRelocatedStore()
-        process.replica.relocateStore(bytesMax: memorySettings.copyBytesMin)
+    /// The resident memory is high until a relocation has ended, or would have had time for that.
+    private func fragmentMemory(of node: Machine) {
+        let bytes = Self.processBytes / 64 * [40, 53, 57][world.random.index(3)]
+        deliver(ProcessInput { $0.service.noteResident(bytes: bytes) }, to: node)
+        relocate(on: node, attempts: 20)
+    }
+
+    private func relocate(on node: Machine, attempts: Int, hasBegun: Bool = false) {
+        let input = ProcessInput { [self] process in
+            let store = process.replica.store
+            if let original = process.service.takeRelocatedStore(),
+                process.copyCheck.isRelocatingPresentStore,
+                let problem = CopyCheck.problem(ofRelocated: original.records, beside: store, memorySettings)
+            {
+                world.fail("memory: node \(node.id) \(problem) in a relocation")
+            }
+            guard attempts > 0, !hasBegun || process.replica.hasUnmovedRecords else {
+                return process.service.noteResident(bytes: 0)
+            }
+            let mayBegin = process.service.mayRelocate
+            if mayBegin {
+                process.replica.relocateStore(bytesMax: memorySettings.copyBytesMin)
+                process.copyCheck.isRelocatingPresentStore = true
+            }
+            relocate(on: node, attempts: attempts - 1, hasBegun: hasBegun || mayBegin)
+        }
+        deliver(input, to: node, after: node.random.draw(millisecond...20 * millisecond))
     }
 
     private func beginBackup(_ node: Machine, _ process: NodeProcess) {

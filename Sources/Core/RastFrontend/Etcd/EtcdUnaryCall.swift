@@ -70,7 +70,10 @@ final class EtcdUnaryCall: CallHandler {
     }
 
     private func slice(_ bytes: EtcdBytes, of body: ByteSlice) -> ByteSlice {
-        guard case .inBody(let range) = bytes, body.count - range.count <= Self.sharedSurplusMax else {
+        // A slice keeps the whole buffer alive, which may have been much fuller before it was inflated.
+        guard case .inBody(let range) = bytes, body.count - range.count <= Self.sharedSurplusMax,
+            body.bytes.capacity <= 2 * (range.count + Self.sharedSurplusMax)
+        else {
             return ByteSlice(body.withSpan { bytes.array(in: $0) })
         }
         let start = body.range.lowerBound

@@ -200,7 +200,7 @@ async function deletePrefix(prefix) {
       end = page.body.next ? { end: page.body.entries.at(-1).key } : {};
     } else {
       announce('bad', deleted ? `Deleted ${count(deleted, 'key')}, and then: ` : '', explain(answer), ' ',
-        undoButton(revisions));
+        undoButton(revisions, listMax));
       return;
     }
   }
@@ -209,6 +209,6 @@ async function deletePrefix(prefix) {
   if (isInside) history.replaceState(null, '', folderAddress(folderOf(prefix)));
   arrive();
   const text = `Deleted ${count(deleted, 'key')} that began with “${prefix}”. `;
-  conclude('good', text, undoButton(revisions));
+  conclude('good', text, undoButton(revisions, listMax));
 }
 $('delete-folder').addEventListener('click', deleteFolder);

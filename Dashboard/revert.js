@@ -39,7 +39,7 @@ function undoRefusal(displaced, command) {
 }
 /**
  * Asks the node whether a change of some keys could be undone. Returns the reason for a refusal, or an empty text.
- * @param {{keys?: string[], ranges?: {prefix: string}[]}} affected
+ * @param {{keys?: string[], ranges?: {prefix: string}[], undoBytes?: number}} affected
  * @param {string} command
  */
 async function checkUndo(affected, command) {
@@ -68,19 +68,24 @@ async function sendChange(path, fields) {
 /** `scope` has a `key`, or a `prefix` that is not empty. The user confirms the plan, so the folder may be `/`. */
 const sendRevert = (scope, to, dryRun) => sendChange('revert', { ...scope, to, dryRun, partial: true });
 /** Shows the result of a revert or an undo. */
-function showChanged(head, body) {
+function showChanged(head, body, nextStep = '') {
   const { restored, deleted, revision } = body;
   if (restored || deleted) {
     conclude('good', `${head}: ${number(restored)} restored, ${number(deleted)} deleted. `,
-      undoButton([revision]), skippedKeys(body));
-  } else { conclude('', 'Nothing was changed.', skippedKeys(body)); }
+      nextStep || undoButton([revision]), skippedKeys(body));
+  } else { conclude('', 'Nothing was changed. ', nextStep, skippedKeys(body)); }
   showWritten();
 }
 /** Shows a dry run, and takes the revisions back if the user agrees. The node refuses after a later write. */
-async function askToUndo(revisions, cluster) {
+async function askToUndo(all, cluster, perStep = all.length) {
+  const revisions = all.slice(-perStep), rest = all.slice(0, -perStep);
+  const nextStep = rest.length ? button('Undo the rest…', 'small', () => alone(() => askToUndo(rest, cluster, perStep))) : '';
   const plan = await sendChange('undo', { revisions, cluster, dryRun: true });
   if (!plan || isRefused(undoRefusal(plan.displaced, 'undo'))) return;
-  if (!plan.restored && !plan.deleted) { conclude('', 'There is nothing to undo.', skippedKeys(plan)); return; }
+  if (!plan.restored && !plan.deleted) {
+    conclude('', 'There is nothing to undo. ', nextStep, skippedKeys(plan));
+    return;
+  }
   const [first] = plan.undone, more = revisions.length > 1 ? ` and ${number(revisions.length - 1)} more` : '';
   const name = `revision ${first.revision}${more}${first.by === undefined ? '' : ` by ${first.by}`}`;
   const details = await planView(plan, revisions.length === 1 ? revisions[0] - 1 : null);
@@ -88,7 +93,7 @@ async function askToUndo(revisions, cluster) {
   if (!access) return;
   if (!await confirmed(`Undo ${name}? No other keys are affected.`, 'Undo', plan.deleted > 0, ...details)) return;
   const body = await sendChange('undo', { revisions, cluster });
-  if (body) showChanged(`Undid ${name}`, body);
+  if (body) showChanged(`Undid ${name}`, body, nextStep);
 }
 /** Shows a dry run, and reverts if the user agrees. */
 async function askToRevert(scope, to) {
@@ -125,10 +130,16 @@ async function showWritten() {
   await recheck();
   keepVersions();
 }
-/** A button that takes back these revisions of this cluster, and no others. */
-function undoButton(revisions) {
-  const cluster = status?.cluster.id;
-  return revisions.length ? button('Undo…', 'small', () => alone(() => askToUndo(revisions, cluster))) : '';
+/** One undo changes at most this many keys. */
+const undoKeysMax = 100000;
+/**
+ * A button that takes back these revisions of this cluster, and no others.
+ * @param {number[]} revisions oldest first
+ * @param {number} keysEach the most keys of one revision. Too many for one undo are taken back in steps.
+ */
+function undoButton(revisions, keysEach = 1) {
+  const cluster = status?.cluster.id, perStep = Math.floor(undoKeysMax / keysEach);
+  return revisions.length ? button('Undo…', 'small', () => alone(() => askToUndo(revisions, cluster, perStep))) : '';
 }
 let isWorking = false;
 /** Ignores further clicks while an action runs, because all of them share one dialog. */

@@ -134,13 +134,18 @@ async function importFile(file) {
   const keys = changed.filter(entry => entry.revision).map(entry => entry.key);
   // If one request cannot name all keys, their folder stands for them.
   const affected = toBytes(JSON.stringify(keys)).length > batchBytesMax ? { ranges: [{ prefix }] } : { keys };
-  if (isRefused(await checkUndo(affected, 'import'))) return;
+  // Each step of a large undo turns the values that it replaces into versions, before the next step runs.
+  const versionBytes = ({ put }) => toBytes(JSON.stringify(put)).length + versionOverheadBytes;
+  const isLarge = keys.length > 0 && batches.length * operationsMax > undoKeysMax;
+  const undoBytes = isLarge ? changed.reduce((sum, entry) => sum + versionBytes(entry), 0) : undefined;
+  if (isRefused(await checkUndo({ ...affected, undoBytes }, 'import'))) return;
   const how = batches.length > 1 ? `${batches.length} transactions, so not atomically` : 'one transaction';
   const isAgreed = await confirmed(`Import “${file.name}” in ${how}? ${same}`,
     `Import ${count(changed.length, 'key')}`, false, named('to add', entry => entry.revision === 0),
     named('to change', entry => entry.revision && !entry.isSame), left);
   if (isAgreed) await writeBatches(batches, changed.length);
 }
+const versionOverheadBytes = 114;
 async function writeBatches(batches, total) {
   const revisions = [];
   let written = 0, error = '';
@@ -155,7 +160,7 @@ async function writeBatches(batches, total) {
     written += batch.then.length;
   }
   const rest = error && ` of ${number(total)}. ${error} Import the file again to continue`;
-  conclude(error ? 'bad' : 'good', `Imported ${count(written, 'key')}${rest}. `, undoButton(revisions));
+  conclude(error ? 'bad' : 'good', `Imported ${count(written, 'key')}${rest}. `, undoButton(revisions, operationsMax));
   showWritten();
 }
 $('export').addEventListener('click', () => alone(exportFolder));

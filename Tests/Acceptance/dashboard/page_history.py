@@ -58,6 +58,7 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
             if name == "desktop":
                 older_pages(page, store)
                 large_import(page, store)
+                undo_in_steps(page, store)
                 import_without_prefix(page, store)
                 page.context.close()
         limited_grants(page, store)
@@ -192,6 +193,20 @@ def large_import(page: Page, store: Store) -> None:
     store.put({"app/large/other": "stays"})
     undo(page, page.locator("#done button"), "0 restored, 1,001 deleted")
     check(store.values("app/large/") == {"app/large/other": "stays"}, "an undo missed a part of an import")
+
+
+def undo_in_steps(page: Page, store: Store) -> None:
+    """A deleted folder with more keys than one undo can take returns in two."""
+    for batch in range(101):
+        store.put({f"app/huge/{batch}-{number}": "v" for number in range(1_000)})
+    open_folder(page, "app/huge/")
+    choose(page, "#delete-folder")
+    page.click("#ask-yes")
+    expect(page.locator("#done")).to_contain_text("Deleted 101,000 keys")
+    undo(page, page.locator("#done button"), "restored, 0 deleted")
+    undo(page, page.get_by_role("button", name="Undo the rest"), "restored, 0 deleted")
+    usage = json.loads(store.cluster.ask(1, "/usage?prefix=app/huge/&timeout=60s", timeout=90))
+    check(usage["keys"] == 101_000, f"two undos restored {usage['keys']} keys")
 
 
 def undo(page: Page, control: Locator, result: str) -> None:

@@ -49,6 +49,8 @@ def expire_renews_the_ttl_and_keeps_the_value(site, rast):
         entry = rast.entry(key)
         equal((entry["value"], entry["revision"], entry["ttl"] > 3000), ("ada", revision, True))
         rast.start("expire", key, "1m", if_revision=first).fails("condition_failed")
+        rast.expire(key, "none")
+        equal(rast.entry(key).get("ttl"), None)
         rast.delete(key)
         rast.start("expire", key, "1m").fails("key_not_found")
 

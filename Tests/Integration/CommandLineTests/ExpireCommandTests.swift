@@ -100,23 +100,15 @@ extension CLI {
                 """)
         }
 
-        @Test("rast expire leaves a held lock on its lease in both formats", arguments: [10, 11])
+        @Test("rast expire leaves a key on its lease in both formats", arguments: [10, 11])
         func expiredLock(format: Int) throws {
             let shell = try session("--hold-format \(format)")
             try shell.run(#"curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'"#)
-            for key in ["lock/a", "election/a"] {
+            for key in ["lock/a", "election/a", "services/a"] {
                 try shell.run("rast put \(key) 1 --lease 7")
                 for ttl in ["1h", "none"] { try shell.run("rast expire \(key) \(ttl)", 1, "stay on lease 7") }
                 try shell.run(#"rast get \#(key) -o json | jq -e '.lease == "7"'"#)
             }
-        }
-
-        @Test("any other key can leave its lease")
-        func leasedKey() throws {
-            let shell = try session()
-            try shell.run(
-                #"curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'; rast put k 1 --lease 7"#)
-            try shell.run("rast expire k 1h; holds '.lease == null and .ttl > 3000'")
         }
 
         @Test("rast lock names the waiter for which a free lock is reserved")

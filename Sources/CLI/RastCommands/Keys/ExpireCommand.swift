@@ -14,15 +14,15 @@ struct ExpireCommand: ParsableCommand {
             Changes the expiry without changing the value or content type, and prints the new revision. \
             Watchers see this as a normal write.
 
-            The new expiry replaces a lease, except that a held lock or election is refused.
+            A key with a lease, such as a lock, is refused: it expires with its lease.
 
             EXAMPLES:
               rast expire session/7 30m                 expires in half an hour
               rast expire session/7 none                never expires
               rast expire session/7 1h --if-revision 7  only if still at revision 7
 
-            EXIT STATUS: 0 success, 1 key not found, condition failed or request rejected, 2 invalid usage, \
-            3 cluster unavailable or outcome unknown.
+            EXIT STATUS: 0 success, 1 key not found or leased, condition failed or request rejected, 2 \
+            invalid usage, 3 cluster unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key."))
@@ -40,14 +40,13 @@ struct ExpireCommand: ParsableCommand {
         let ttl = ttl == "none" ? ttl : try ttlParameter(ttl, of: "TTL")
         var client = try options.client()
         let given = ifRevision.map(WriteCondition.revision)
-        let isLock = key.starts(with: "lock/".utf8) || key.starts(with: "election/".utf8)
         let response = try client.readAndWrite(key, if: given) { known, condition, client in
             if case .absent = known { throw failed("nothing was changed: there is no key \(quoted(key)).") }
-            // Nodes refuse this only from format 11 on.
-            if isLock, let lease = known["lease"]?.string {
+            // The node protects only locks and elections. A registration must not become permanent either.
+            if let lease = known["lease"]?.string {
                 throw failed(
-                    "nothing was changed: \(quoted(key)) is a held lock or election, and must stay on lease "
-                        + "\(lease). To extend it, renew the lease. To free it, delete the key.")
+                    "nothing was changed: \(quoted(key)) must stay on lease \(lease), and expires with it. "
+                        + "To extend it, renew the lease.")
             }
             var request = ClientRequest.write(.post, keyPath(key))
             request.add("ttl", ttl)

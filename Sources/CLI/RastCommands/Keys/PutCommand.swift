@@ -14,8 +14,8 @@ struct PutCommand: ParsableCommand {
             not be empty. To store an empty value, pass ''.
 
             To overwrite a key that has a TTL, specify --keep-ttl, --ttl or --lease. Without them, a key \
-            with a lease keeps it. A key keeps its content type unless --content-type or the extension of \
-            --file specifies another.
+            with a lease keeps it, and so does a key with a TTL if your token cannot read it. A key keeps \
+            its content type unless --content-type or the extension of --file specifies another.
 
             EXAMPLES:
               rast put greeting hello

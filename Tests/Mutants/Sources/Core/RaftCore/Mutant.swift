@@ -251,6 +251,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case storeKeptDuringLoad
     /// Entries wait for a snapshot as long as its disk hangs (rule 51).
     case stalledEncoderKept
+    /// A relocation moves all records in one batch (rule 51).
+    case relocationUnbounded
+    /// A relocation does not wait for the copies that keep its old records alive (rule 51).
+    case relocationIgnoresCopies
     /// A read with `max-staleness` is answered however old the state is (rule 31).
     case staleReadServed
     /// A serializable read does not wait for the writes that this node has forwarded.

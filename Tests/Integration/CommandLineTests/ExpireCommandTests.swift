@@ -52,6 +52,14 @@ extension CLI {
             try shell.run("rast put k 3 --ttl none; holds '.ttl == null and .lease == null'")
         }
 
+        @Test("a revert that meets a value with a TTL suggests the last permanent one")
+        func revertedTTL() throws {
+            let shell = try session()
+            try shell.run("rast put k one; rast put k two --ttl 1h; rast put k three --keep-ttl")
+            try shell.run("rast revert k", 1, "had a TTL or lease", "rast revert k --to 2")
+            try shell.run(#"rast revert k --to 2; holds '.value == "one" and .ttl == null'"#)
+        }
+
         @Test("--keep-ttl does not bring an expired key back")
         func expiredKey() throws {
             let shell = try session()

@@ -98,7 +98,8 @@ struct RevertCommand: ParsableCommand {
         }
         guard response.isSuccess else { throw refused(response) }
         let history = JSONValue(response.body)
-        guard let target = RevertTarget(history?.list("versions") ?? []) else {
+        let versions = history?.list("versions") ?? []
+        guard let target = RevertTarget(versions) else {
             throw failed("\(response.endpoint): its response is not a history.")
         }
         printError("the last change of \(key.text) is \(origin(of: target.lastChange)).")
@@ -112,11 +113,15 @@ struct RevertCommand: ParsableCommand {
                 "nothing was changed, because no other value of \(key.text) is retained. Its history before "
                     + "revision \(revision) is incomplete. \(printable(detail))")
         }
-        guard previous["ttl"] == nil, previous["lease"] == nil else {
-            throw failed("nothing was changed, because the previous value of \(key.text) had a TTL or lease.")
+        let dryRunWords = dryRun ? ["--dry-run"] : []
+        guard Self.isPermanent(previous) else {
+            let cause = "nothing was changed, because the previous value of \(key.text) had a TTL or lease."
+            let permanent = versions.filter(Self.isPermanent).compactMap { $0["revision"]?.number }
+            guard let last = permanent.first(where: { $0 < revision }) else { throw failed(cause) }
+            let command = key.command("revert", ["--to", "\(last)"] + dryRunWords + options.words)
+            throw failed("\(cause) To restore its last permanent value: \(command)")
         }
         if target.isRestored {
-            let dryRunWords = dryRun ? ["--dry-run"] : []
             var command = key.command("revert", ["--to", "\(revision)"] + dryRunWords + options.words)
             if !target.isRepeated, let last = target.lastChange["revision"]?.number {
                 let undo = UndoLine(revisions: [last], cluster: UndoLine.clusterID(with: &client))
@@ -128,5 +133,9 @@ struct RevertCommand: ParsableCommand {
         }
         printError("its last different value is that of \(origin(of: previous)).")
         return .revision(revision)
+    }
+
+    private static func isPermanent(_ version: JSONValue) -> Bool {
+        version["event"]?.string == "put" && version["ttl"] == nil && version["lease"] == nil
     }
 }

@@ -198,7 +198,7 @@ def large_import(page: Page, store: Store) -> None:
 def undo_in_steps(page: Page, store: Store) -> None:
     """A deleted folder with more keys than one undo can take returns in two."""
     for batch in range(101):
-        store.put({f"app/huge/{batch}-{number}": "v" for number in range(1_000)})
+        store.put({f"app/huge/{batch}/{number}": "v" for number in range(1_000)})
     open_folder(page, "app/huge/")
     choose(page, "#delete-folder")
     page.click("#ask-yes")
@@ -207,6 +207,8 @@ def undo_in_steps(page: Page, store: Store) -> None:
     undo(page, page.get_by_role("button", name="Undo the rest"), "restored, 0 deleted")
     usage = json.loads(store.cluster.ask(1, "/usage?prefix=app/huge/&timeout=60s", timeout=90))
     check(usage["keys"] == 101_000, f"two undos restored {usage['keys']} keys")
+    for batch in range(101):
+        store.cluster.ask(1, f"/kv?prefix=app/huge/{batch}/", "DELETE")
 
 
 def undo(page: Page, control: Locator, result: str) -> None:

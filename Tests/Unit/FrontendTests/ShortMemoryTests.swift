@@ -186,20 +186,21 @@ struct ShortMemoryTests {
 
     @Test("a slow reader delays a relocation only until the store may not grow")
     func relocationBesideReader() throws {
+        func mayRelocate() -> Bool { node.service.mayRelocate }
         let reader = LocalClient(node, capacity: 100)
         reader.send("GET /kv?prefix=k")
-        #expect(!node.service.mayRelocate)
+        #expect(!mayRelocate())
         node.service.noteResident(bytes: 52_000)
-        try #require(node.service.mayRelocate)
+        try #require(mayRelocate())
         node.service.replica.relocateStore(bytesMax: 50_000)
         node.settle()
         let original = node.service.takeRelocatedStore()
         try #require(original != nil)
         node.wait(for: .milliseconds(1_500))
-        #expect(!node.service.mayRelocate)
+        #expect(!mayRelocate())
         node.service.noteResident(bytes: 56_000)
         node.wait(for: .milliseconds(100))
-        #expect(node.service.mayRelocate)
+        #expect(mayRelocate())
     }
 
     @Test(

@@ -6,8 +6,8 @@ extension Command {
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>, ttlMilliseconds: UInt64?,
         at: ClusterTime, to out: inout [UInt8]
     ) {
-        // The literals below have 55 bytes, and each number at most 20.
-        let capacity = key.count + value.count + contentType.count + 95
+        // The literals below have 48 bytes, and 7 more for a TTL. Each number has at most 20.
+        let capacity = key.count + value.count + contentType.count + 68 + (ttlMilliseconds == nil ? 0 : 27)
         out.append(addingCapacity: capacity) { output in
             unsafe output.withUnsafeMutableBufferPointer { buffer, count in
                 guard let start = buffer.baseAddress else { return }

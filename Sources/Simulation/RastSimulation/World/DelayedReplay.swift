@@ -2,22 +2,23 @@
 internal import RastKeyValue
 internal import RastLocalNode
 internal import RastService
-internal import Synchronization
 
 /// Applies entries either immediately or as late as possible, and runs about half of the merges.
-final class DelayedReplay: ReplayHost {
-    private let waiting = Mutex<[@Sendable () -> Void]>([])
-    private let draws: Mutex<UInt64>
+///
+/// The simulation has only one thread, so the state needs no lock.
+final class DelayedReplay: ReplayHost, @unchecked Sendable {
+    private var waiting: [@Sendable () -> Void] = []
+    private var draw: UInt64
 
-    init(seed: UInt64) { draws = Mutex(seed) }
+    init(seed: UInt64) { draw = seed }
 
     func enqueue(_ work: @escaping @Sendable () -> Void) {
-        waiting.withLock { $0.append(work) }
+        waiting.append(work)
         if drawsHeads() { waitUntilIdle() }
     }
 
     func waitUntilIdle() {
-        for work in waiting.withLock({ exchange(&$0, with: []) }) { work() }
+        for work in exchange(&waiting, with: []) { work() }
     }
 
     func run(_ merge: MergeWork) {
@@ -25,9 +26,7 @@ final class DelayedReplay: ReplayHost {
     }
 
     private func drawsHeads() -> Bool {
-        draws.withLock { draw in
-            draw = mix(draw, 1)
-            return draw >> 32 & 1 == 0
-        }
+        draw = mix(draw, 1)
+        return draw >> 32 & 1 == 0
     }
 }

@@ -155,11 +155,13 @@ extension Operator {
         then { [self] in
             world.counts.count(.partitioned)
             network.isolated = follower
+            // The follower does not know yet that it is cut off.
+            watches.append(checker.open("/watch?key=idle&since=1", fields, at: follower))
         }
         expect("the follower has lost its leader") { _ in follower.process?.service.state.hasLeader != true }
         then { [self] in
             watches[0].written = []
-            watches += ["", "&since=1"].map { checker.open("/watch?key=idle\($0)", fields, at: follower) }
+            watches.append(checker.open("/watch?key=idle&since=1", fields, at: follower))
         }
         wait(1_100...1_200)
         then { [self] in

@@ -113,7 +113,8 @@ extension Failures {
                 for restart in 0..<2 {
                     cluster.kill(1)
                     try cluster.start(1, under: "bash", limit)
-                    try cluster.ready()
+                    // The snapshot and the log have up to 500 MB.
+                    try cluster.ready(seconds: 120)
                     #expect(number(cluster, 1, "keys") == keys)
                     // Each start has slightly different addresses, so the limit differs by a value or two.
                     let (added, refusal) = try fill(cluster, 1, "b\(restart)", with: value)

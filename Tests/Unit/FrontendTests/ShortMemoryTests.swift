@@ -188,7 +188,7 @@ struct ShortMemoryTests {
     func relocationBesideReader() throws {
         func mayRelocate() -> Bool { node.service.mayRelocate }
         let reader = LocalClient(node, capacity: 100)
-        reader.send("GET /kv?prefix=k")
+        reader.send("GET /kv?prefix=k", fields: "Accept: application/x-ndjson\r\n")
         #expect(!mayRelocate())
         node.service.noteResident(bytes: 52_000)
         try #require(mayRelocate())

@@ -128,7 +128,7 @@ public struct PinLedger {
                 copy.pin.bytesMax + copy.heldPastBytes, cost + (isPast ? copy.pastBytes : 0))
         }
         addUp()
-        hasHeldMemory = before > 0 || bytes > 0
+        hasHeldMemory = before > 0 || bytes > 0 || holdsMovedRecords
     }
 
     private mutating func see(_ store: borrowing Store) {

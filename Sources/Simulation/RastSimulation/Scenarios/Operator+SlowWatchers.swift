@@ -1,6 +1,8 @@
 // Watchers that are slower than a burst of events, and watchers that rely on progress events (rule 24).
 internal import RastFrontend
+internal import RastKeyValue
 internal import RastLocalNode
+internal import RastReplica
 internal import RastService
 
 /// A watch of `burst/` at one node, which reads a little at a time.
@@ -150,18 +152,22 @@ extension Operator {
         func hasProgress(_ watch: MemoryPipe) -> Bool {
             exchange(&watch.written, with: []).contains(text: "\"progress\"")
         }
+        func resume() {
+            let revision = follower.process?.replica.store.revision.rawValue ?? 0
+            watches.append(checker.open("/watch?key=idle&since=\(revision)", fields, at: follower))
+        }
         expect("the watch is open") { _ in hasProgress(watches[0]) }
         expect("the watch gets progress", within: 2) { _ in hasProgress(watches[0]) }
         then { [self] in
             world.counts.count(.partitioned)
             network.isolated = follower
             // The follower does not know yet that it is cut off.
-            watches.append(checker.open("/watch?key=idle&since=1", fields, at: follower))
+            resume()
         }
         expect("the follower has lost its leader") { _ in follower.process?.service.state.hasLeader != true }
         then { [self] in
             watches[0].written = []
-            watches.append(checker.open("/watch?key=idle&since=1", fields, at: follower))
+            resume()
         }
         wait(1_100...1_200)
         then { [self] in

@@ -86,7 +86,7 @@ struct CopyCheck {
             guard let present = store.record(record.key.span), present.revision == record.revision,
                 !present.sharesMemory(with: record)
             else { return true }
-            (bytes, last) = (bytes + last, record.byteCount)
+            (bytes, last) = (bytes + last, record.storedBytes)
             return true
         }
         return bytes > memory.copyBytesMin ? "keeps \(bytes) bytes of moved records twice" : nil

@@ -28,16 +28,15 @@ extension SimulatedCluster {
         return node.random.happens(3_000) ? 6_000 * millisecond : node.random.draw(0...20 * millisecond)
     }
 
-    /// Begins a backup or a relocation on one node, every second or so while faults last.
+    /// Begins a backup, a relocation or both on one node, every second or so while faults last.
     func scheduleCopies() {
         guard hasShortMemory, world.now < world.runEnd else { return }
         world.after(world.random.draw(200 * millisecond...2_000 * millisecond)) { [self] in
             let node = nodes[world.random.index(nodes.count)]
             if world.random.happens(600_000) {
                 deliver(ProcessInput { [self] in beginBackup(node, $0) }, to: node)
-            } else {
-                fragmentMemory(of: node)
             }
+            if world.random.happens(500_000) { fragmentMemory(of: node) }
             scheduleCopies()
         }
     }

@@ -110,7 +110,7 @@ extension SimulatedCluster {
             settings.replyBytes = 200_000 << (node.id.rawValue & 1)
         }
         if plan.seed >> 9 & 1 == 0 {
-            settings.versionBytesMax = 2_000 << ((plan.seed >> 10 & 3) + (node.id.rawValue & 1))
+            settings.versionBytesMax = 2_000 << (plan.seed / 11 % 4 + (node.id.rawValue & 1))
         }
         settings.bulkKeysMax = 32
         settings.store = workloads.limits ?? Workloads.drawLimits(&node.random)

@@ -23,6 +23,8 @@ IN_FLIGHT_MAX, IN_FLIGHT_BYTES_MAX, HTTP2_CONNECTIONS = 64, 8_000_000, 4
 LIST_KEYS = 10
 # Limits the keys that a round creates or deletes. A round ends early if it has used them all.
 TEMPORARY_KEYS_PER_SECOND, TEMPORARY_BYTES_MAX = 100_000, 50_000_000
+# One request must be able to delete them all.
+TEMPORARY_KEYS_MAX = 100_000
 REVERTED_KEYS_MAX, REVERTED_BYTES_MAX = 1_000, 1_000_000
 TTL_SECONDS = 3_600
 READS = ("get", "list")
@@ -95,7 +97,8 @@ class Cell:
         number, value_bytes = self.store.keys.number, self.store.keys.value_bytes
         changed = max(1, min(int(TEMPORARY_KEYS_PER_SECOND * self.seconds), TEMPORARY_BYTES_MAX // value_bytes))
         reverted = min(REVERTED_KEYS_MAX, REVERTED_BYTES_MAX // value_bytes)
-        return {"ttl": number, "create": changed, "delete": changed, "revert": reverted}.get(self.kind, 0)
+        counts = {"ttl": number, "create": changed, "delete": changed, "revert": reverted}
+        return min(counts.get(self.kind, 0), TEMPORARY_KEYS_MAX)
 
     @contextlib.contextmanager
     def preparation(self) -> Iterator[None]:

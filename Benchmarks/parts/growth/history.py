@@ -12,11 +12,13 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from lib.cluster import ENVIRONMENT, NETWORK_ERRORS, Process, call, wait_until
-from parts import contenders
+from parts import contenders, programs
 from parts.growth.preload import fill
 
 # The default length of the watch history is 100,000 events, and the default store has a million keys.
 KEYS_PER_EVENT = 10
+# Before each command of an incident. Without it, starting the commands takes the cores from the load.
+PAUSE_SECONDS = 0.15
 
 
 def launch(
@@ -153,6 +155,7 @@ class Person:
 
     def run(self, step: str, *words: str, may_refuse: bool = False) -> subprocess.CompletedProcess[str]:
         command = [self.cluster.rast, *words, "--endpoints", ",".join(map(self.cluster.url, self.cluster.running))]
+        time.sleep(PAUSE_SECONDS)
         began = time.monotonic()
         done = subprocess.run(command, env=ENVIRONMENT, capture_output=True, text=True)
         self.times[step] = max(self.times.get(step, 0), (time.monotonic() - began) * 1e3)
@@ -189,9 +192,9 @@ def incident(arguments: argparse.Namespace, folder: pathlib.Path) -> Iterator[tu
     cluster = launch(arguments, folder, nodes=3)
     fill(cluster, "svc/{:08d}", arguments.keys, 8)
     rate, before = max(1, arguments.keys // 50), cluster.counter() or 0
-    load = Process("bench", [
-        cluster.rast, "bench", "--endpoints", cluster.url(cluster.leader_node), "--reads", "0", "--rate", str(rate),
-        "--keys", str(5 * rate), "--prefix", "load/", "--no-preload", "--keep", "--duration", "10m"], folder)
+    load = Process("load", [
+        programs.build("load"), f"port={cluster.port}", "transport=gRPC", "operation=put", "shape=short", "root=job",
+        f"keys={5 * rate}", "value=64", "connections=8", "streams=128", f"rate={rate}", "seconds=600"], folder)
     wait_until("the load fills the watch history", lambda: (cluster.counter() or 0) > before + 6 * rate, 120)
 
     began, before = time.monotonic(), cluster.counter() or 0

@@ -191,16 +191,21 @@ def catch_up(run: Run) -> None:
         return run.cluster.log_count(run.follower, "installed the snapshot")
 
     def is_silent(status: Any) -> bool:
-        return any(member["id"] == run.follower and not member["healthy"] for member in status["members"])
+        """Only the leader knows the health of members."""
+        return any(member["id"] == run.follower and not member.get("healthy", True) for member in status["members"])
 
     def fall_behind() -> None:
-        with Link(run.cluster, run.store.entry) as link:
+        # On a busy machine, either of the other nodes may lead.
+        first, second = (node for node in NODES if node != run.follower)
+        with Link(run.cluster, first) as one, Link(run.cluster, second) as other:
+            links = one, other
             # Until then, the leader sends entries, which wait in the follower's socket.
-            run.wait_for(lambda: is_silent(link.status()))
-            last, written = link.status()["raft"]["lastIndex"], run.store.written_bytes
+            run.wait_for(lambda: any(is_silent(link.status()) for link in links))
+            last, written = max(link.status()["raft"]["lastIndex"] for link in links), run.store.written_bytes
             run.wait_for(lambda: run.store.written_bytes > written + LOG_TAIL_BYTES)
-            while link.status()["raft"]["firstIndex"] <= last + 1:
-                link.ask("POST", "/cluster/snapshot")
+            for link in links:
+                while link.status()["raft"]["firstIndex"] <= last + 1:
+                    link.ask("POST", "/cluster/snapshot")
         process.send_signal(signal.SIGCONT)
         run.wait_for(lambda: installs() > before)
 

@@ -66,38 +66,38 @@ extension [UInt8] {
     /// Appends the elements with commas between them.
     @inlinable @inline(__always)
     public mutating func append<Item>(separated items: [Item], _ write: (Item, inout [UInt8]) -> Void) {
-        for index in items.indices {
+        items.span.forEachInPlace { index, item in
             if index > 0 { append(UInt8(ascii: ",")) }
-            write(items[index], &self)
+            write(item, &self)
         }
     }
 
     /// Appends exactly sixteen lower-case hexadecimal digits.
     @inlinable
     public mutating func append(hexadecimal16 value: UInt64) {
-        append(hexadecimal8: UInt32(truncatingIfNeeded: value >> 32))
-        append(hexadecimal8: UInt32(truncatingIfNeeded: value))
+        let high = hexadecimalText(of: UInt32(truncatingIfNeeded: value >> 32))
+        let low = hexadecimalText(of: UInt32(truncatingIfNeeded: value))
+        append(bytesOf: (high.bigEndian, low.bigEndian))
     }
 
     /// Appends exactly eight lower-case hexadecimal digits.
     @inlinable
     public mutating func append(hexadecimal8 value: UInt32) {
-        // Spreads the digits over the bytes of one word, and converts them together.
-        var digits = UInt64(value)
-        digits = (digits | digits &<< 16) & 0x0000_FFFF_0000_FFFF
-        digits = (digits | digits &<< 8) & 0x00FF_00FF_00FF_00FF
-        digits = (digits | digits &<< 4) & 0x0F0F_0F0F_0F0F_0F0F
-        let letters = (digits &+ 0x0606_0606_0606_0606) &>> 4 & 0x0101_0101_0101_0101
-        let text = digits &+ 0x3030_3030_3030_3030 &+ letters &* UInt64(UInt8(ascii: "a") - UInt8(ascii: ":"))
-        append(addingCapacity: 8) { out in
-            for byte in 1...8 { out.append(UInt8(truncatingIfNeeded: text &>> (64 &- 8 &* byte))) }
+        append(bytesOf: hexadecimalText(of: value).bigEndian)
+    }
+
+    @inlinable @inline(__always)
+    mutating func append(bytesOf words: some BitwiseCopyable) {
+        unsafe Swift.withUnsafeBytes(of: words) { bytes in
+            guard let start = bytes.baseAddress else { return }
+            unsafe append(from: start.assumingMemoryBound(to: UInt8.self), count: bytes.count)
         }
     }
 
     /// Appends the text as a JSON string, quoted and escaped. The text must be valid UTF-8.
     @inlinable
     public mutating func append(jsonString text: Span<UInt8>) {
-        if unescapedEnd(text, from: 0) == text.count {
+        if unescapedEnd(text, from: plainEnd(text, from: 0)) == text.count {
             append(plain: text)
         } else {
             append(escaping: text, to: jsonStringCount(text, from: 0, atMost: .max) ?? 6 * text.count + 2)
@@ -177,6 +177,23 @@ func spareCapacity(after text: Span<UInt8>) -> Int { text.count < 65_536 ? 0 : 1
 @inlinable @inline(__always)
 func hexadecimalDigit(_ value: UInt8) -> UInt8 {
     value < 10 ? UInt8(ascii: "0") &+ value : UInt8(ascii: "a") &+ value &- 10
+}
+
+/// The eight lower-case digits of a number, the first in the highest byte.
+@inlinable @inline(__always)
+func hexadecimalText(of value: UInt32) -> UInt64 {
+    // Spreads the digits over the bytes of one word, and converts them together.
+    var digits = UInt64(value)
+    digits = (digits | digits &<< 16) & 0x0000_FFFF_0000_FFFF
+    digits = (digits | digits &<< 8) & 0x00FF_00FF_00FF_00FF
+    return hexadecimalText(digits: (digits | digits &<< 4) & 0x0F0F_0F0F_0F0F_0F0F)
+}
+
+/// The lower-case digits for the eight bytes of a word, each of which is below 16.
+@inlinable @inline(__always)
+func hexadecimalText(digits: UInt64) -> UInt64 {
+    let letters = (digits &+ 0x0606_0606_0606_0606) &>> 4 & 0x0101_0101_0101_0101
+    return digits &+ 0x3030_3030_3030_3030 &+ letters &* UInt64(UInt8(ascii: "a") - UInt8(ascii: ":"))
 }
 
 let base64Alphabet: StaticString = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"

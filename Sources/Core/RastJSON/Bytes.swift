@@ -64,27 +64,6 @@ func unescapedEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
     return offset
 }
 
-/// The offset of the first quote, backslash, control character or non-ASCII byte at or after `start`; the
-/// count if there is none.
-@inlinable
-func plainEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    var offset = start
-    while offset &+ 8 <= bytes.count {
-        let next = word(bytes, at: offset)
-        let mask = escapeMask(next) | (next & 0x8080_8080_8080_8080)
-        if mask != 0 { return offset &+ mask.trailingZeroBitCount &>> 3 }
-        offset &+= 8
-        // Most texts are short, or have their next escape soon.
-        if offset &- start == 32 { offset = plainBlocksEnd(bytes, from: offset) }
-    }
-    while offset < bytes.count {
-        let byte = bytes[offset]
-        if byte < 0x20 || byte == 0x22 || byte == 0x5C || byte >= 0x80 { break }
-        offset &+= 1
-    }
-    return offset
-}
-
 /// The largest integer that every JSON reader represents exactly: 2^53−1 (RFC 8259 §6).
 @inlinable
 var maxSafeInteger: UInt64 { (1 << 53) - 1 }
@@ -102,6 +81,22 @@ public func unsignedInteger(_ range: Range<Int>, in bytes: Span<UInt8>) -> UInt6
     }
     guard value <= maxSafeInteger else { return nil }
     return value
+}
+
+extension UInt32 {
+    /// Parses the eight lower-case hexadecimal digits at `offset`.
+    @inlinable
+    public init?(hexadecimal8 bytes: Span<UInt8>, at offset: Int) {
+        guard offset >= 0, bytes.count &- offset >= 8 else { return nil }
+        let text = word(bytes, at: offset).byteSwapped
+        // Letters have bit 6, and their low bits count from 1 instead of 10.
+        var digits = (text & 0x0F0F_0F0F_0F0F_0F0F) &+ 9 &* (text &>> 6 & 0x0101_0101_0101_0101)
+        // Other characters also yield a number, but that number is written differently.
+        guard digits & 0xF0F0_F0F0_F0F0_F0F0 == 0, hexadecimalText(digits: digits) == text else { return nil }
+        digits = (digits | digits &>> 4) & 0x00FF_00FF_00FF_00FF
+        digits = (digits | digits &>> 8) & 0x0000_FFFF_0000_FFFF
+        self.init(truncatingIfNeeded: digits | digits &>> 16)
+    }
 }
 
 /// The value of a number token as an integer. `10`, `10.0` and `1e1` are equal (RFC 8259 §6).

@@ -105,23 +105,64 @@ func write(escaping text: Span<UInt8>, at start: UnsafeMutableRawPointer) -> Uns
 
 // MARK: - Sixteen bytes at a time
 
-/// Skips blocks of 32 ASCII bytes that need no escape. Returns the offset after the last one.
+/// The offset of the first quote, backslash, control character or non-ASCII byte at or after `start`; the
+/// count if there is none.
 @usableFromInline
-func plainBlocksEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    // As signed numbers, non-ASCII bytes are less than a space too.
-    @inline(__always) func special(at offset: Int) -> SIMDMask<SIMD16<Int8>> {
-        let next = unsafe unsafeBitCast(sixteenBytes(bytes, at: offset), to: SIMD16<Int8>.self)
-        return (next .< SIMD16(repeating: 0x20)) .| (next .== SIMD16(repeating: 0x22))
-            .| (next .== SIMD16(repeating: 0x5C))
+func plainEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
+    let last = bytes.count &- 16
+    guard start <= last else { return shortPlainEnd(bytes, from: start) }
+    var offset = start
+    while true {
+        let found = unsafe unsafeBitCast(specialBytes(bytes, at: offset), to: SIMD2<UInt64>.self)
+        if found[0] != 0 { return offset &+ found[0].littleEndian.trailingZeroBitCount &>> 3 }
+        if found[1] != 0 { return offset &+ 8 &+ found[1].littleEndian.trailingZeroBitCount &>> 3 }
+        if offset == last { return bytes.count }
+        offset &+= 16
+        // Most texts are short, or have their next escape soon.
+        if offset &- start == 128 { offset = plainBlocksEnd(bytes, from: offset) }
+        // The last step overlaps bytes that are known to be plain.
+        offset = min(offset, last)
     }
+}
+
+/// The same for fewer than sixteen bytes.
+@inline(__always)
+private func shortPlainEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
+    var offset = start
+    if offset &+ 8 <= bytes.count {
+        let next = word(bytes, at: offset)
+        let mask = escapeMask(next) | (next & 0x8080_8080_8080_8080)
+        if mask != 0 { return offset &+ mask.trailingZeroBitCount &>> 3 }
+        offset &+= 8
+    }
+    while offset < bytes.count {
+        let byte = bytes[offset]
+        if byte < 0x20 || byte == 0x22 || byte == 0x5C || byte >= 0x80 { break }
+        offset &+= 1
+    }
+    return offset
+}
+
+/// Skips blocks of 32 ASCII bytes that need no escape. Returns the offset after the last one.
+@inline(__always)
+private func plainBlocksEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
     var offset = start
     while offset &+ 32 <= bytes.count {
-        let found = special(at: offset) .| special(at: offset &+ 16)
+        let found = specialBytes(bytes, at: offset) .| specialBytes(bytes, at: offset &+ 16)
         let words = unsafe unsafeBitCast(found, to: SIMD2<UInt64>.self)
         if words[0] | words[1] != 0 { break }
         offset &+= 32
     }
     return offset
+}
+
+/// Which of the sixteen bytes at `offset` need an escape, or are not ASCII.
+@inline(__always)
+private func specialBytes(_ bytes: Span<UInt8>, at offset: Int) -> SIMDMask<SIMD16<Int8>> {
+    // As signed numbers, non-ASCII bytes are less than a space too.
+    let next = unsafe unsafeBitCast(sixteenBytes(bytes, at: offset), to: SIMD16<Int8>.self)
+    return (next .< SIMD16(repeating: 0x20)) .| (next .== SIMD16(repeating: 0x22))
+        .| (next .== SIMD16(repeating: 0x5C))
 }
 
 /// The sixteen bytes at `offset`.

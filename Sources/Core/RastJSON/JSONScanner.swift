@@ -80,6 +80,16 @@ public struct JSONScanner: Sendable {
         } while depth > outside
     }
 
+    /// Whether one more object or array may be opened.
+    @inlinable public var mayNest: Bool { depth < depthMax }
+
+    /// Continues after a member of the open object, which the caller has read and validated itself.
+    @inlinable
+    public mutating func endMember(at offset: Int) {
+        cursor = offset
+        expectation = .separator
+    }
+
     /// Moves to the next byte that is not whitespace, and returns it. Returns 0 at the end of the text, and
     /// throws if the value is incomplete there.
     @inlinable @inline(__always)

@@ -4,9 +4,20 @@ extension JSONString {
     /// The string without its escapes.
     @inlinable
     public func unescaped(in bytes: Span<UInt8>) -> [UInt8] {
+        guard isEscaped else {
+            return unsafe bytes.extracting(range).withUnsafeBufferPointer { unsafe Array($0) }
+        }
         var text: [UInt8] = []
-        append(from: bytes, to: &text)
+        appendUnescaped(from: bytes, to: &text)
         return text
+    }
+
+    /// Calls `body` with the string without its escapes. Only a string that has escapes is copied.
+    @inlinable @inline(__always)
+    public func withUnescaped<Value>(in bytes: Span<UInt8>, _ body: (Span<UInt8>) -> Value) -> Value {
+        guard isEscaped else { return body(bytes.extracting(range)) }
+        let text = unescaped(in: bytes)
+        return body(text.span)
     }
 
     /// Whether the unescaped string equals `literal`.

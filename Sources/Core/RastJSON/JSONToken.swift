@@ -53,6 +53,9 @@ public struct JSONString: Equatable, Sendable {
         self.isEscaped = isEscaped
     }
 
+    /// The empty string, in any bytes.
+    @inlinable public static var empty: JSONString { JSONString(range: 0..<0, isEscaped: false) }
+
     /// The string whose opening quote is at `offset`, if it has only ASCII characters and no escape.
     @inlinable @inline(__always)
     public init?(plainAt offset: Int, in bytes: Span<UInt8>) {

@@ -36,7 +36,9 @@ func commonPrefixCount(_ one: Span<UInt8>, _ other: Span<UInt8>) -> Int {
     func compare(_ other: KeyBytes, skipping skipped: Int = 0) -> Int {
         let shared = unsafe min(count, other.count)
         var i = skipped
-        while i &+ 8 <= shared {
+        while i < shared, shared >= 8 {
+            // The last word overlaps bytes that are known to be equal.
+            i = min(i, shared &- 8)
             let a = unsafe start.loadUnaligned(fromByteOffset: i, as: UInt64.self)
             let b = unsafe other.start.loadUnaligned(fromByteOffset: i, as: UInt64.self)
             if a != b { return a.bigEndian < b.bigEndian ? -1 : 1 }
@@ -56,7 +58,9 @@ func commonPrefixCount(_ one: Span<UInt8>, _ other: Span<UInt8>) -> Int {
     func commonPrefix(_ other: KeyBytes, limit: Int) -> Int {
         let end = unsafe min(count, other.count, limit)
         var i = 0
-        while i &+ 8 <= end {
+        while i < end, end >= 8 {
+            // The last word overlaps bytes that are known to be equal.
+            i = min(i, end &- 8)
             let a = unsafe start.loadUnaligned(fromByteOffset: i, as: UInt64.self)
             let b = unsafe other.start.loadUnaligned(fromByteOffset: i, as: UInt64.self)
             if a != b { return i &+ (a ^ b).littleEndian.trailingZeroBitCount / 8 }
@@ -78,8 +82,11 @@ func commonPrefixCount(_ one: Span<UInt8>, _ other: Span<UInt8>) -> Int {
     @inline(__always)
     func head(at offset: Int) -> UInt64 {
         let left = unsafe count &- offset
-        if left >= 8 {
-            return unsafe start.loadUnaligned(fromByteOffset: offset, as: UInt64.self).bigEndian
+        if left > 0, unsafe count >= 8 {
+            // Near the end of the key, the word begins earlier, and the earlier bytes are shifted out.
+            let excess = max(0, 8 &- left)
+            let word = unsafe start.loadUnaligned(fromByteOffset: offset &- excess, as: UInt64.self)
+            return word.bigEndian &<< UInt64(truncatingIfNeeded: 8 &* excess)
         }
         var head: UInt64 = 0
         var i = 0

@@ -104,10 +104,11 @@ extension RecordQueue {
 extension Array {
     /// The index after the `skipped` elements, which must come before all others. O(log n).
     func firstIndex(skipping skipped: (Element) -> Bool) -> Int {
+        let elements = span
         var (low, high) = (0, count)
         while low < high {
             let middle = (low + high) / 2
-            if skipped(self[middle]) { low = middle + 1 } else { high = middle }
+            if skipped(elements[middle]) { low = middle + 1 } else { high = middle }
         }
         return low
     }

@@ -26,16 +26,20 @@ public struct Tree: @unchecked Sendable {
     /// The record of a key. O(log n).
     public func record(_ key: Span<UInt8>) -> Record? {
         guard let root else { return nil }
+        defer { withExtendedLifetime(root) {} }
         return unsafe key.withUnsafeBytes { bytes in
             guard let start = bytes.baseAddress else { return nil }
             let key = unsafe KeyBytes(start: start, count: bytes.count)
-            var node = root
+            // The root keeps all nodes alive, so the descent needs no atomic retains.
+            var node = unsafe Unmanaged.passUnretained(root)
             while true {
-                let (index, found) = unsafe node.search(key)
-                if found { return unsafe node.records[index] }
-                if node.isLeaf { return nil }
-                node.prefetchChild(index)
-                node = unsafe node.children[index]
+                let (index, found) = unsafe node._withUnsafeGuaranteedRef { unsafe $0.search(key) }
+                if found { return unsafe node._withUnsafeGuaranteedRef { unsafe $0.records[index] } }
+                if unsafe node._withUnsafeGuaranteedRef({ $0.isLeaf }) { return nil }
+                unsafe node = node._withUnsafeGuaranteedRef {
+                    $0.prefetchChild(index)
+                    return unsafe $0.unretainedChild(index)
+                }
             }
         }
     }

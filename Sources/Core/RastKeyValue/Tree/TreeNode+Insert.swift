@@ -88,8 +88,7 @@ extension TreeNode {
     private func withUniqueChild(_ index: Int, _ body: (TreeNode) -> Split?) -> Split? {
         prefetchChild(index)
         if unsafe !isKnownUniquelyReferenced(&children[index]) { _ = uniqueChild(index) }
-        let child = unsafe UnsafeRawPointer(children + index).load(as: Unmanaged<TreeNode>.self)
-        return unsafe child._withUnsafeGuaranteedRef(body)
+        return unsafe unretainedChild(index)._withUnsafeGuaranteedRef(body)
     }
 
     /// Inserts the parts of the child at `index`, which was split.

@@ -29,7 +29,7 @@ extension TreeNode {
         guard isLeaf else {
             let index = unsafe search(key).index
             prefetchChild(index)
-            return unsafe UnsafeRawPointer(children + index).load(as: Unmanaged<TreeNode>.self)
+            return unsafe unretainedChild(index)
         }
         let head = unsafe key.head(at: prefixCount)
         let index = unsafe TreeNode.countBelow(head, heads, count)

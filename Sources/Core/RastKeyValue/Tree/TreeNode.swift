@@ -176,6 +176,12 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
         return below
     }
 
+    /// The child at `index`, without an atomic retain. It is valid while this node holds it.
+    @inline(__always)
+    func unretainedChild(_ index: Int) -> Unmanaged<TreeNode> {
+        unsafe UnsafeRawPointer(children + index).load(as: Unmanaged<TreeNode>.self)
+    }
+
     /// The child at `index`, replaced by a copy first if another tree shares it.
     func uniqueChild(_ index: Int) -> TreeNode {
         prefetchChild(index)

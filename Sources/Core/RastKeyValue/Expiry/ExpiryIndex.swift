@@ -14,7 +14,7 @@ struct ExpiryIndex: Sendable {
 
     /// Adds a record, or replaces the one with the same key and expiry. O(log n).
     mutating func put(_ record: Record) {
-        if record.withKey({ root.put(ExpiryEntry(record), key: $0) }) { count += 1 }
+        if record.withKey({ root.put(ExpiryEntry(record), key: $0).isNew }) { count += 1 }
         guard root.entries.count > ExpiryNode.capacity else { return }
         let child = exchange(&root, with: ExpiryNode())
         root.entries.append(child.last)
@@ -26,7 +26,7 @@ struct ExpiryIndex: Sendable {
     ///
     /// - Precondition: the index has a record with the same key and expiry.
     mutating func remove(_ record: Record) {
-        record.withKey { root.remove(ExpiryEntry(record), key: $0) }
+        record.withKey { _ = root.remove(ExpiryEntry(record), key: $0) }
         count -= 1
         while root.children.count == 1 { root = root.children[0] }
     }
@@ -82,23 +82,24 @@ private struct ExpiryNode {
         return true
     }
 
-    /// Precedes each change. An array that grows, or is copied, would otherwise double its memory.
+    /// Precedes each insertion. An array that grows, or is copied, would otherwise double its memory.
     private mutating func reserve() { entries.reserveCapacity(Self.capacity + 1) }
 
-    /// Returns whether the entry is new.
-    mutating func put(_ entry: ExpiryEntry, key: Span<UInt8>) -> Bool {
-        reserve()
+    /// Returns whether the entry is new, and whether it is the last one, which the parent then needs too.
+    mutating func put(_ entry: ExpiryEntry, key: Span<UInt8>) -> (isNew: Bool, isLast: Bool) {
         let index = firstIndex(from: entry.number, key: key)
         guard children.isEmpty else {
             let child = min(index, children.count - 1)
-            let isNew = children[child].put(entry, key: key)
-            if entries[child].number <= entry.number { entries[child] = children[child].last }
+            let (isNew, endsChild) = children[child].put(entry, key: key)
+            let isLast = endsChild && child == children.count - 1
+            if endsChild { entries[child] = entry }
             if children[child].entries.count > Self.capacity { splitChild(child, afterAdding: entry.record) }
-            return isNew
+            return (isNew, isLast)
         }
+        reserve()
         let isNew = index == entries.count || entries[index].compare(to: entry.number, key: key) != 0
         if isNew { entries.insert(entry, at: index) } else { entries[index] = entry }
-        return isNew
+        return (isNew, index == entries.count - 1)
     }
 
     /// The index of an entry in a leaf.
@@ -114,28 +115,32 @@ private struct ExpiryNode {
         return index
     }
 
-    mutating func remove(_ entry: ExpiryEntry, key: Span<UInt8>) {
-        reserve()
+    /// Returns whether the entry was the last one, which the parent must then replace.
+    mutating func remove(_ entry: ExpiryEntry, key: Span<UInt8>) -> Bool {
         guard !children.isEmpty else {
-            entries.remove(at: self.index(of: entry, key: key))
-            return
+            let index = self.index(of: entry, key: key)
+            entries.remove(at: index)
+            return index == entries.count
         }
         let index = firstIndex(from: entry.number, key: key)
-        children[index].remove(entry, key: key)
+        let endedChild = children[index].remove(entry, key: key)
+        let wasLast = endedChild && index == children.count - 1
         guard !children[index].entries.isEmpty else {
             entries.remove(at: index)
             children.remove(at: index)
-            return
+            return wasLast
         }
-        if entries[index].number == entry.number { entries[index] = children[index].last }
+        if endedChild { entries[index] = children[index].last }
         if children[index].entries.count < Self.capacity / 2, children.count > 1 {
             joinChildren(at: min(index, children.count - 2))
         }
+        return wasLast
     }
 
     /// Keys with equal TTLs arrive in the order of their expiry. The node therefore stays full if the added
     /// record is its last one, which happens only at the end of the index.
     mutating func splitChild(_ index: Int, afterAdding record: Record? = nil) {
+        reserve()
         let count = children[index].entries.count
         let isAppended = children[index].last.record.storage === record?.storage
         let right = children[index].split(keeping: isAppended ? count - 1 : count / 2)

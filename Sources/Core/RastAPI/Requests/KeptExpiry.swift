@@ -3,6 +3,7 @@
 // Such a write would bring back a key that has just expired, and make it permanent. The store knows no such
 // rule, so the write gets a condition. That happens after the token's grants are checked, because a
 // condition of the client's own needs the right to read.
+internal import RastJSON
 public import RastKeyValue
 
 extension Request {
@@ -32,13 +33,13 @@ extension Transaction {
     public func requiringKeptKeys() -> Transaction {
         let absentKeys = Set(comparisons.lazy.filter(\.requiresAbsentKey).map(\.key))
         var guarded = self
-        for index in then.indices {
-            guard let step = then[index].requiringKeptKey, let key = step.putKey, !absentKeys.contains(key)
-            else { continue }
+        then.span.forEachInPlace { index, step in
+            guard let step = step.requiringKeptKey, let key = step.putKey, !absentKeys.contains(key)
+            else { return }
             guarded.then[index] = step
         }
-        for index in otherwise.indices {
-            if let step = otherwise[index].requiringKeptKey { guarded.otherwise[index] = step }
+        otherwise.span.forEachInPlace { index, step in
+            if let step = step.requiringKeptKey { guarded.otherwise[index] = step }
         }
         return guarded
     }

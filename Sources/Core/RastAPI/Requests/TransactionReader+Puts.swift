@@ -5,7 +5,8 @@ internal import RastKeyValue
 /// The members of a put, which may come in any order.
 private struct PutMembers {
     var key: [UInt8]?
-    var exactKey: [UInt8]?
+    /// Whether the key is from `keyBase64`, which takes precedence over `key`.
+    var isKeyExact = false
     var value: [UInt8]?
     /// Nil without `encoding`.
     var isBase64: Bool?
@@ -28,7 +29,10 @@ extension TransactionReader {
         try expectObject(body, "{\"key\":\"a\",\"value\":\"x\"}")
         while let name = try nextName(body, of: Self.putNames, &seen) {
             switch name {
-            case 0: put.key = try key(body)
+            case 0, 8:
+                let key = name == 0 ? try self.key(body) : try exactKey(body)
+                try checkWritten(key)
+                if !put.isKeyExact { (put.key, put.isKeyExact) = (key, name == 8) }
             case 1, 2:
                 guard put.value == nil else { throw bad("specify value or base64, not both") }
                 put.value = name == 1 ? try text(body, oversize: &put.oversize) : try base64(body)
@@ -44,10 +48,8 @@ extension TransactionReader {
                 guard put.isBase64 == true || encoding.elementsEqual("utf-8".utf8) else {
                     throw bad("utf-8 or base64 was expected")
                 }
-            case 8: put.exactKey = try exactKey(body)
             default: _ = try number(body)
             }
-            if let key = name == 0 ? put.key : name == 8 ? put.exactKey : nil { try checkWritten(key) }
         }
         if seen.has(2), seen.has(7) { throw bad("encoding applies to value, not to base64") }
         // A lone revision is no entry of a list. Its sender expects a condition.
@@ -60,7 +62,7 @@ extension TransactionReader {
 
     private func step(of put: PutMembers) throws(Refusal) -> Transaction.Step {
         if let oversize = put.oversize, put.isBase64 != true { throw oversize }
-        guard let key = put.exactKey ?? put.key else { throw bad("the key is missing") }
+        guard let key = put.key else { throw bad("the key is missing") }
         guard var value = put.value else { throw bad("value or base64 is missing") }
         if put.isBase64 == true {
             var decoded: [UInt8] = []
@@ -70,7 +72,7 @@ extension TransactionReader {
             try checkValue(decoded.count)
             value = decoded
         }
-        if put.exactKey == nil || isUTF8(key.span) {
+        if !put.isKeyExact || isUTF8(key.span) {
             return .put(key: key, value: value, contentType: put.contentType, lifetime: put.lifetime)
         }
         guard put.contentType.isEmpty else { throw bad("a key that is not UTF-8 cannot have a content type") }
@@ -89,11 +91,11 @@ extension TransactionReader {
     /// Parses `value`. Its `encoding` may follow, so a string with the size of a base64 value is no error
     /// yet.
     private mutating func text(_ body: Span<UInt8>, oversize: inout Refusal?) throws(Refusal) -> [UInt8] {
-        let before = self
+        let before = scanner
         do throws(Refusal) {
             return try text(body, atMost: valueBytesMax)
         } catch {
-            self = before
+            scanner = before
             guard let longer = try? text(body, atMost: (valueBytesMax + 2) / 3 * 4) else { throw error }
             oversize = error
             return longer

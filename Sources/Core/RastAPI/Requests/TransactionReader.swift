@@ -17,17 +17,17 @@ extension Transaction {
 
 /// Parses a transaction, and keeps track of the position for error messages.
 struct TransactionReader {
-    private var scanner = JSONScanner()
+    var scanner = JSONScanner()
     /// The offset of the text in the body.
     private var start = 0
     let valueBytesMax: Int
     /// The path to the value that is being parsed.
     private var path: [PathComponent] = []
 
+    /// It holds no reference, because each member of each operation adds and removes one.
     enum PathComponent {
         case name(StaticString)
         case index(Int)
-        case unknown(String)
     }
 
     init(valueBytesMax: Int) { self.valueBytesMax = valueBytesMax }
@@ -94,17 +94,20 @@ struct TransactionReader {
         mutating func add(_ index: Int) { seen |= 1 << UInt32(index) }
     }
 
-    /// An error at the current position.
-    func bad(_ what: String, _ code: ErrorCode = .badJSON, status: Int = 400) -> Refusal {
+    /// An error at the current position, or at its member `unknownName`.
+    func bad(
+        _ what: String, _ code: ErrorCode = .badJSON, status: Int = 400, unknownName: String? = nil
+    ) -> Refusal {
         var pointer = ""
         for part in path {
             switch part {
             case .name(let name): pointer += "/\(name)"
             case .index(let number): pointer += "/\(number)"
-            case .unknown(let name):
-                // RFC 6901 §3.
-                pointer += "/" + name.replacing("~", with: "~0").replacing("/", with: "~1")
             }
+        }
+        if let unknownName {
+            // RFC 6901 §3.
+            pointer += "/" + unknownName.replacing("~", with: "~0").replacing("/", with: "~1")
         }
         return Refusal(status, code, "At \(pointer.isEmpty ? "byte \(start)" : pointer): \(what).")
     }
@@ -127,7 +130,7 @@ struct TransactionReader {
     }
 
     mutating func expectObject(_ body: Span<UInt8>, _ example: StaticString) throws(Refusal) {
-        guard try next(body) == .objectStart else {
+        guard case .objectStart = try next(body) else {
             throw bad("an object such as \(example) was expected")
         }
     }
@@ -149,15 +152,15 @@ struct TransactionReader {
         // Error messages show at most 64 characters of the name. In JSON, each has up to twelve bytes.
         var name: [UInt8] = []
         text.prefix(64 * 12).append(from: body, to: &name)
-        path.append(.unknown(String(String(decoding: name, as: UTF8.self).unicodeScalars.prefix(64))))
+        let shown = String(String(decoding: name, as: UTF8.self).unicodeScalars.prefix(64))
         let known = names.map { "\($0)" }.joined(separator: ", ")
-        throw bad("unknown field; expected one of \(known)")
+        throw bad("unknown field; expected one of \(known)", unknownName: shown)
     }
 
     /// Parses an array of objects. The first one beyond `countMax` is refused before it is read. `bound`
     /// describes the limit in the error message.
     mutating func elements<Element>(
-        _ body: Span<UInt8>, atMost countMax: Int, _ bound: String,
+        _ body: Span<UInt8>, atMost countMax: Int, _ bound: @autoclosure () -> String,
         _ read: (inout TransactionReader) throws(Refusal) -> Element
     ) throws(Refusal) -> [Element] {
         guard try next(body) == .arrayStart else { throw bad("an array was expected") }
@@ -170,7 +173,7 @@ struct TransactionReader {
                 return elements
             case .objectStart:
                 guard elements.count < countMax else {
-                    throw bad("a transaction can have at most \(bound)", .badRequest)
+                    throw bad("a transaction can have at most \(bound())", .badRequest)
                 }
                 elements.append(try read(&self))
             case .objectEnd, .arrayStart, .name, .string, .number, .boolean, .null, .end:

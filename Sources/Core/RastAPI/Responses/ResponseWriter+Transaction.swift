@@ -74,7 +74,8 @@ extension PartedText {
         bytes.append(literal: reply.succeeded ? "{\"succeeded\":true" : "{\"succeeded\":false")
         bytes.append(",\"revision\":", reply.revision.rawValue)
         bytes.append(literal: ",\"results\":[")
-        for (index, result) in reply.results.enumerated() {
+        let results = reply.results
+        results.span.forEachInPlace { index, result in
             if index > 0 { bytes.append(UInt8(ascii: ",")) }
             append(result, now: reply.at)
         }

@@ -57,13 +57,8 @@ extension Command {
     private static func append(_ step: Transaction.Step, to out: inout [UInt8]) {
         switch step {
         case .put(let key, let value, let contentType, let lifetime):
-            out.append(literal: "{\"put\":{\"key\":")
-            out.append(jsonString: key.span)
-            append(value: value.span, to: &out)
-            if !contentType.isEmpty {
-                out.append(literal: ",\"type\":")
-                out.append(jsonString: contentType.span)
-            }
+            appendPutOpening(
+                after: "{", key: key.span, value: value.span, contentType: contentType.span, to: &out)
             append(lifetime, to: &out)
         case .get(let key):
             out.append(literal: "{\"get\":{\"key\":")

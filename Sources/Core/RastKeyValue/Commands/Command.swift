@@ -76,23 +76,10 @@ public enum Command {
     ) {
         let isTyped = !contentType.isEmpty && !equals(contentType, contentTypeDefault)
         let type = contentType.extracting(first: isTyped ? contentType.count : 0)
-        var ttl: UInt64?
-        if case .ttl(let milliseconds) = lifetime { ttl = milliseconds }
-        let isSimple = precondition.isEmpty && (lifetime == .unbounded || ttl != nil) && idempotencyKey == nil
-        if isSimple && isPlain(key) && isPlain(value) && isPlain(type) {
-            appendSimplePut(key: key, value: value, contentType: type, ttlMilliseconds: ttl, at: at, to: &out)
-            return
-        }
         append(at: at, idempotencyKey, to: &out)
-        out.append(literal: ",\"put\":{\"key\":")
-        out.append(jsonString: key)
-        append(value: value, to: &out)
-        if isTyped {
-            out.append(literal: ",\"type\":")
-            out.append(jsonString: contentType)
-        }
+        appendPutOpening(after: ",", key: key, value: value, contentType: type, to: &out)
         append(lifetime, to: &out)
-        append(precondition, to: &out)
+        if !precondition.isEmpty { append(precondition, to: &out) }
         out.append(literal: "}}")
     }
 

@@ -1,4 +1,5 @@
 // Finds operations of a transaction that write the same key (http-api.md §2, `duplicate_key`).
+internal import RastJSON
 
 extension Transaction {
     /// The index of the first operation that conflicts with an earlier one; nil if there is none. O(n log n)
@@ -10,10 +11,10 @@ extension Transaction {
         var puts: [(key: [UInt8], index: Int)] = []
         var deletions: [(range: KeyRange, index: Int)] = []
         puts.reserveCapacity(steps.count)
-        for index in steps.indices {
-            if let key = steps[index].putKey {
+        steps.span.forEachInPlace { index, step in
+            if let key = step.putKey {
                 puts.append((key, index))
-            } else if let range = steps[index].deletedRange {
+            } else if let range = step.deletedRange {
                 deletions.append((range, index))
             }
         }

@@ -1,4 +1,5 @@
 // Transactions: comparisons, and two branches of operations (http-api.md §2).
+internal import RastJSON
 
 /// Comparisons and operations that take effect together, at one revision, or not at all.
 public struct Transaction: Equatable, Sendable {
@@ -90,9 +91,33 @@ extension Transaction {
 
     /// Whether no branch can change a key.
     public var isReadOnly: Bool { then.allSatisfy(\.isReadOnly) && otherwise.allSatisfy(\.isReadOnly) }
+
+    /// Calls `body` with the operations of all branches at any depth, without their conditions and without
+    /// ``Step/withPrevious(_:)``.
+    public func forEachOperation(_ body: (Step) -> Void) {
+        then.span.forEachInPlace { $1.forEachOperation(body) }
+        otherwise.span.forEachInPlace { $1.forEachOperation(body) }
+    }
 }
 
 extension Transaction.Step {
+    fileprivate func forEachOperation(_ body: (Self) -> Void) {
+        if !forEachInnerOperation(body) { body(self) }
+    }
+
+    /// Returns false if it contains no other operations. It is not inlined, because a function that both
+    /// matches an operation and passes it on would copy it.
+    @inline(never)
+    private func forEachInnerOperation(_ body: (Self) -> Void) -> Bool {
+        switch self {
+        case .withPrevious(let step), .conditional(_, _, let step): step.forEachOperation(body)
+        case .nested(let transaction): transaction.forEachOperation(body)
+        case .put, .get, .list, .delete, .deleteAll, .add, .update, .setExpiry, .deleteRange, .count, .select:
+            return false
+        }
+        return true
+    }
+
     public var kind: Transaction.OperationPosition.Kind {
         switch self {
         case .put, .update: .put

@@ -12,23 +12,11 @@ extension Transaction {
     /// The ranges that it deletes in either branch; nil if it names all the keys that it changes.
     public var scope: WriteScope? {
         var ranges: [KeyRange] = []
-        appendDeletedRanges(to: &ranges)
-        return ranges.isEmpty ? nil : .deletion(of: ranges)
-    }
-
-    private func appendDeletedRanges(to ranges: inout [KeyRange]) {
-        for step in then { Self.appendDeletedRanges(of: step, to: &ranges) }
-        for step in otherwise { Self.appendDeletedRanges(of: step, to: &ranges) }
-    }
-
-    private static func appendDeletedRanges(of step: Step, to ranges: inout [KeyRange]) {
-        switch step {
-        case .deleteAll(let prefix): ranges.append(KeyRange(prefix: prefix))
-        case .deleteRange(let range): ranges.append(range)
-        case .withPrevious(let step), .conditional(_, _, let step): appendDeletedRanges(of: step, to: &ranges)
-        case .nested(let transaction): transaction.appendDeletedRanges(to: &ranges)
-        case .put, .get, .list, .delete, .add, .update, .setExpiry, .count, .select: return
+        forEachOperation { step in
+            if case .deleteAll(let prefix) = step { ranges.append(KeyRange(prefix: prefix)) }
+            if case .deleteRange(let range) = step { ranges.append(range) }
         }
+        return ranges.isEmpty ? nil : .deletion(of: ranges)
     }
 }
 

@@ -98,6 +98,7 @@ extension Store {
 
     mutating func carryOut(_ plan: RevertPlan) -> Reply {
         var changeSet = makeChangeSet(now: clusterTime)
+        changeSet.reserveCapacity(plan.count)
         exchangeTrees(with: &changeSet)
         for record in plan.restored { changeSet.restore(record) }
         for record in plan.deleted { changeSet.delete(record.key) }

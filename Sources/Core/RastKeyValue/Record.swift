@@ -126,7 +126,7 @@ public struct Record: @unchecked Sendable {
         }
     }
 
-    private static func copy(_ bytes: Span<UInt8>, to start: UnsafeMutablePointer<UInt8>) {
+    static func copy(_ bytes: Span<UInt8>, to start: UnsafeMutablePointer<UInt8>) {
         unsafe bytes.withUnsafeBufferPointer { source in
             guard let from = source.baseAddress else { return }
             unsafe start.initialize(from: from, count: source.count)

@@ -9,8 +9,8 @@ private func idempotencyKey(
     _ line: String, _ fields: String, _ content: String = "x"
 ) throws -> IdempotencyKey? {
     let parsed = try ParsedRequest(line, fields)
-    return parsed.request.idempotencyKey(
-        parsed.head, in: parsed.bytes.span, body: Array(content.utf8).span)
+    guard let key = parsed.request.idempotencyKey else { return nil }
+    return IdempotencyKey(at: key, of: parsed.head, in: parsed.bytes.span, body: Array(content.utf8).span)
 }
 
 private func answer(

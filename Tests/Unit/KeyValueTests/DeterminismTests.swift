@@ -182,6 +182,26 @@ struct DeterminismTests {
         #expect(a.rows() == b.rows())
     }
 
+    /// With 20 nested transactions, the put exceeds the scanner's depth by one level.
+    @Test(
+        "a put in a transaction means the same with and without the fast path",
+        arguments: [
+            ("", 0, true), (#","type":"a/b","ttl":1000"#, 0, true), (#","ttl":"keep""#, 0, true),
+            (#","ttl":999"#, 0, false), (#","ifMatch":"*""#, 0, false), (#"},"get":{"key":"a""#, 0, false),
+            ("", 19, true), ("", 20, false),
+        ])
+    func putInTransaction(members: String, nesting: Int, isValid: Bool) {
+        func command(space: String) -> String {
+            var step = #"{\#(space)"put":{"key":"a","value":"x\n"\#(members)}}"#
+            for _ in 0..<nesting { step = #"{"txn":{"then":[\#(step)]}}"# }
+            return #"{"at":5,"txn":{"then":[\#(step)]}}"#
+        }
+        var (a, b) = (Store(), Store())
+        #expect((a.apply(command(space: "")) != .malformed) == isValid)
+        #expect((b.apply(command(space: " ")) != .malformed) == isValid)
+        #expect(a.hash == b.hash)
+    }
+
     @Test(
         "a put with a TTL means the same with and without the fast path",
         arguments: [

@@ -5,8 +5,9 @@ import Testing
 
 private func slotKey(_ text: String, request: UInt64 = 0, hasSlot: Bool = true) -> IdempotencyKey {
     let key = Array("rast-slot:\(text)".utf8)
-    return IdempotencyKey(
-        key: key, request: .init(high: request, low: 0), slot: hasSlot ? IdempotencySlot(key: key.span) : nil)
+    let request = IdempotencyKey.Fingerprint(high: request, low: 0)
+    guard hasSlot else { return IdempotencyKey(key: key, request: request) }
+    return IdempotencyKey(parsing: key.span, request: request)
 }
 
 extension Store {
@@ -97,6 +98,14 @@ struct SlotTests {
         #expect(store.increment(slotKey("t:1:u")) == "transacted")
         #expect(store.counter == "3")
         #expect(store.storedReplyCount == 2)
+    }
+
+    @Test("a slot whose name needs escapes is stored under its own name")
+    func escapedName() {
+        var store = Store()
+        #expect(store.increment(slotKey(#"a"\b:1:u"#)) == "transacted")
+        #expect(store.increment(slotKey(#"a"\b:1:u"#)) == "replayed")
+        #expect(store.replies().map(\.key) == [Array(#"a"\b"#.utf8)])
     }
 
     @Test("an ordinary key with the name of a slot has its own reply")

@@ -40,8 +40,10 @@ extension Member {
     fileprivate mutating func send(
         _ steps: [Step], once: String? = nil, token: String? = nil, ticket: UInt64 = 1
     ) {
-        var key = once.map { IdempotencyKey(key: Array($0.utf8), request: .init(high: 1, low: 2)) }
-        if let bytes = key?.key { key?.slot = IdempotencySlot(key: bytes.span) }
+        var key = once.map { text in
+            let bytes = Array(text.utf8)
+            return IdempotencyKey(parsing: bytes.span, request: .init(high: 1, low: 2))
+        }
         if let token { key?.setOwner(Array(token.utf8)) }
         replica.transact(
             Transaction(then: steps), idempotencyKey: key, for: Ticket(ticket), until: later(900))

@@ -67,6 +67,14 @@ extension Request {
     }
 }
 
+/// Whether all bytes are visible ASCII or spaces.
+func isPrintable(_ text: Span<UInt8>) -> Bool {
+    // A loop without an early exit is vectorised.
+    var highest: UInt8 = 0
+    for index in text.indices { highest = max(highest, text[index] &- 0x20) }
+    return highest <= 0x7E - 0x20
+}
+
 /// Whether the bytes are a valid media type (RFC 9110 §8.3.1): type, slash, subtype, and visible ASCII after
 /// an optional semicolon.
 func isMediaType(_ text: Span<UInt8>) -> Bool {
@@ -75,7 +83,7 @@ func isMediaType(_ text: Span<UInt8>) -> Bool {
     guard slash > 0, slash < text.count, text[slash] == UInt8(ascii: "/") else { return false }
     var end = tokenEnd(text, from: slash + 1)
     guard end > slash + 1 else { return false }
-    for index in end..<text.count where text[index] < 0x20 || text[index] > 0x7E { return false }
+    guard isPrintable(text.extracting(end..<text.count)) else { return false }
     while end < text.count, text[end] == 0x20 { end += 1 }
     return end == text.count || text[end] == UInt8(ascii: ";")
 }

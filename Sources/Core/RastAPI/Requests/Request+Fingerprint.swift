@@ -1,25 +1,20 @@
 // Hashes requests with an idempotency key, to tell repeated requests from other ones (http-api.md §6).
 public import RastHTTP
-internal import RastJSON
 public import RastKeyValue
 
-extension Request {
-    /// The idempotency key and the hash of this request; nil if it has no key.
+extension IdempotencyKey {
+    /// The idempotency key of a request, with the request's hash.
     ///
     /// The hash is the same on every node. It covers method, path, query (except `timeout` and `redirect`),
     /// Content-Type, conditions and body.
     ///
     /// - Parameters:
+    ///   - key: the request's ``Request/idempotencyKey``.
     ///   - head: the request's head.
     ///   - bytes: the bytes that contain the head.
     ///   - body: the decoded body.
-    /// - Returns: the key with the fingerprint; nil if the request has no key.
-    public func idempotencyKey(
-        _ head: borrowing RequestHead, in bytes: Span<UInt8>, body: Span<UInt8>
-    ) -> IdempotencyKey? {
-        guard let idempotencyKey else { return nil }
-        var key: [UInt8] = []
-        key.append(bytes: bytes.extracting(idempotencyKey))
+    public init(at key: Range<Int>, of head: borrowing RequestHead, in bytes: Span<UInt8>, body: Span<UInt8>)
+    {
         var hash = RequestHash()
         hash.mix(bytes.extracting(head.methodName))
         hash.mix(bytes.extracting(head.path))
@@ -42,7 +37,7 @@ extension Request {
             hash.end()
         }
         hash.mix(body)
-        return IdempotencyKey(key: key, request: hash.value, slot: IdempotencySlot(key: key.span))
+        self.init(parsing: bytes.extracting(key), request: hash.value)
     }
 }
 

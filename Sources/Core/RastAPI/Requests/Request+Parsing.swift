@@ -315,9 +315,7 @@ extension Request {
         if key.count >= 2, bytes[key.lowerBound] == quote, bytes[key.upperBound - 1] == quote {
             key = key.lowerBound + 1..<key.upperBound - 1
         }
-        var isPrintable = true
-        for offset in key where bytes[offset] < 0x20 || bytes[offset] > 0x7E { isPrintable = false }
-        guard (1...IdempotencyKey.keyBytesMax).contains(key.count), isPrintable else {
+        guard (1...IdempotencyKey.keyBytesMax).contains(key.count), isPrintable(bytes.extracting(key)) else {
             throw Refusal.badRequest(
                 "Idempotency-Key must be 1 to \(IdempotencyKey.keyBytesMax) printable ASCII characters.")
         }

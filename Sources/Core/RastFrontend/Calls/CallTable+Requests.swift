@@ -86,12 +86,12 @@ extension CallTable {
 
     /// The client's idempotency key with the fingerprint of this request; nil if it has none.
     func idempotencyKey(_ body: ByteSlice, _ id: CallID) -> IdempotencyKey? {
-        guard calls[id].request.idempotencyKey != nil else { return nil }
-        let (request, message) = (calls[id].request, calls[id].message)
-        let found = message.bytes.withSpan { bytes in
-            body.withSpan { request.idempotencyKey(message.head, in: bytes, body: $0) }
+        guard let range = calls[id].request.idempotencyKey else { return nil }
+        let (head, headBytes) = (calls[id].message.head, calls[id].message.bytes)
+        var key = headBytes.withSpan { bytes in
+            body.withSpan { IdempotencyKey(at: range, of: head, in: bytes, body: $0) }
         }
-        guard var key = found, let name = calls[id].caller?.token?.name else { return found }
+        guard let name = calls[id].caller?.token?.name else { return key }
         // One token must neither replay nor block the writes of another.
         key.key = Hexadecimal.digits(of: host.sha256(Array(name.utf8) + [0] + key.key))
         key.setOwner(Array(name.utf8))

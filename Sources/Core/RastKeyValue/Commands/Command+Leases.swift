@@ -68,13 +68,13 @@ extension Command {
         append(at: at, to: &out)
         guard let idempotencyKey else { return }
         out.append(literal: ",\"once\":{\"key\":")
-        out.append(jsonString: idempotencyKey.key.span)
+        idempotencyKey.withKey { out.append(jsonString: $0) }
         out.append(literal: ",\"request\":\"")
         idempotencyKey.request.append(to: &out)
-        if let slot = idempotencyKey.slot {
+        if let sequence = idempotencyKey.sequence {
             out.append(literal: "\",\"slot\":")
-            out.append(jsonString: slot.name.span)
-            out.append(",\"sequence\":\"", slot.sequence)
+            idempotencyKey.withSlotName { out.append(jsonString: $0) }
+            out.append(",\"sequence\":\"", sequence)
         }
         if idempotencyKey.largeBytesMax > 0 {
             out.append("\",\"largeMax\":\"", UInt64(idempotencyKey.largeBytesMax))

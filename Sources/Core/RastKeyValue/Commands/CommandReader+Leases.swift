@@ -62,50 +62,25 @@ extension CommandReader {
     }
 
     mutating func readOnce(_ bytes: Span<UInt8>) throws(MalformedCommand) -> IdempotencyKey {
-        var key: [UInt8]?
-        var request: IdempotencyKey.Fingerprint?
-        var largeBytesMax: UInt64?
-        var slotName: JSONString?
-        var sequence: JSONString?
+        var once = OnceMembers()
         try expectObject(bytes)
         while let name = try nextName(bytes) {
-            guard case .string(let text) = try next(bytes) else { throw MalformedCommand() }
-            if name.equals("key", in: bytes), key == nil {
-                let plain = text.unescaped(in: bytes)
-                guard (1...IdempotencyKey.keyBytesMax).contains(plain.count) else { throw MalformedCommand() }
-                key = plain
-            } else if name.equals("request", in: bytes), request == nil, !text.isEscaped {
-                request = IdempotencyKey.Fingerprint(hexadecimal: bytes.extracting(text.range))
-                guard request != nil else { throw MalformedCommand() }
-            } else if name.equals("slot", in: bytes), slotName == nil {
-                slotName = text
-            } else if name.equals("sequence", in: bytes), sequence == nil {
-                sequence = text
-            } else if name.equals("largeMax", in: bytes), largeBytesMax == nil {
-                largeBytesMax = UInt64(decimal: bytes.extracting(text.range))
-                guard largeBytesMax != nil else { throw MalformedCommand() }
+            if name.equals("key", in: bytes) {
+                try set(&once.key, bytes)
+            } else if name.equals("request", in: bytes) {
+                try set(&once.request, bytes)
+            } else if name.equals("slot", in: bytes) {
+                try set(&once.slot, bytes)
+            } else if name.equals("sequence", in: bytes) {
+                try set(&once.sequence, bytes)
+            } else if name.equals("largeMax", in: bytes) {
+                try set(&once.largeMax, bytes)
             } else {
                 throw MalformedCommand()
             }
         }
-        guard let key, let request else { throw MalformedCommand() }
-        var read = IdempotencyKey(key: key, request: request)
-        read.largeBytesMax = Int(clamping: largeBytesMax ?? 0)
-        if slotName == nil, sequence == nil { return read }
-        guard let slotName, let sequence, let slot = Self.slot(slotName, sequence, in: bytes) else {
-            throw MalformedCommand()
-        }
-        read.slot = slot
-        return read
-    }
-
-    /// The slot with these members of `once`; nil if they are invalid.
-    static func slot(_ name: JSONString, _ digits: JSONString, in bytes: Span<UInt8>) -> IdempotencySlot? {
-        let name = name.unescaped(in: bytes)
-        guard (1...IdempotencySlot.nameBytesMax).contains(name.count),
-            let sequence = UInt64(decimal: bytes.extracting(digits.range))
-        else { return nil }
-        return IdempotencySlot(name: name, sequence: sequence)
+        guard let key = once.idempotencyKey(in: bytes) else { throw MalformedCommand() }
+        return key
     }
 
     mutating func leaseID(_ bytes: Span<UInt8>) throws(MalformedCommand) -> UInt64 {
@@ -139,6 +114,37 @@ extension CommandReader {
     }
 }
 
+/// The members of a command's `once`.
+struct OnceMembers {
+    var key: JSONString?
+    var request: JSONString?
+    var slot: JSONString?
+    var sequence: JSONString?
+    var largeMax: JSONString?
+
+    /// Nil if a member is missing or invalid.
+    func idempotencyKey(in bytes: Span<UInt8>) -> IdempotencyKey? {
+        func number(_ text: JSONString?) -> UInt64? {
+            guard let text else { return 0 }
+            return UInt64(decimal: bytes.extracting(text.range))
+        }
+        guard let key, let request, (slot == nil) == (sequence == nil), slot?.range.isEmpty != true,
+            let request = IdempotencyKey.Fingerprint(hexadecimal: bytes.extracting(request.range)),
+            let sequence = number(sequence), let largeMax = number(largeMax)
+        else { return nil }
+        return key.withUnescaped(in: bytes) { key in
+            (slot ?? .empty).withUnescaped(in: bytes) { name -> IdempotencyKey? in
+                guard (1...IdempotencyKey.keyBytesMax).contains(key.count),
+                    name.count <= IdempotencySlot.nameBytesMax
+                else { return nil }
+                return IdempotencyKey(
+                    key: key, request: request, slotName: name, sequence: sequence,
+                    largeBytesMax: Int(clamping: largeMax))
+            }
+        }
+    }
+}
+
 extension Lease {
     /// Parses an id: 1 to 2^63−1 in decimal digits, without leading zeros.
     public static func id(decimal text: Span<UInt8>) -> UInt64? {
@@ -169,22 +175,9 @@ extension IdempotencyKey.Fingerprint {
     /// Parses 32 lowercase hexadecimal digits.
     public init?(hexadecimal text: Span<UInt8>) {
         guard text.count == 32 else { return nil }
-        var isValid = true
-        func word(_ digits: Span<UInt8>) -> UInt64 {
-            var word: UInt64 = 0
-            // Random digits would make branches unpredictable.
-            for index in digits.indices {
-                let (decimal, letter) = (
-                    digits[index] &- UInt8(ascii: "0"), digits[index] &- UInt8(ascii: "a")
-                )
-                let digit = decimal < 10 ? decimal : min(letter, 6) &+ 10
-                isValid = isValid && digit < 16
-                word = word &<< 4 | UInt64(digit)
-            }
-            return word
-        }
-        let words = (word(text.extracting(first: 16)), word(text.extracting(last: 16)))
-        guard isValid else { return nil }
-        self.init(high: words.0, low: words.1)
+        guard let first = UInt32(hexadecimal8: text, at: 0), let second = UInt32(hexadecimal8: text, at: 8),
+            let third = UInt32(hexadecimal8: text, at: 16), let fourth = UInt32(hexadecimal8: text, at: 24)
+        else { return nil }
+        self.init(high: UInt64(first) << 32 | UInt64(second), low: UInt64(third) << 32 | UInt64(fourth))
     }
 }

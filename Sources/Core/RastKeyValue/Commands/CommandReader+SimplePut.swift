@@ -10,7 +10,7 @@ extension CommandReader {
     static func readSimplePut(_ bytes: Span<UInt8>) -> (at: ClusterTime, put: ParsedPut)? {
         var offset = 0
         guard skip("{\"at\":", bytes, &offset), let at = number(bytes, &offset),
-            let put = simplePut(bytes, at: offset)
+            let put = lastSimplePut(bytes, at: offset)
         else { return nil }
         return (ClusterTime(milliseconds: at), put)
     }
@@ -21,19 +21,19 @@ extension CommandReader {
     ) -> (at: ClusterTime, key: IdempotencyKey, put: ParsedPut)? {
         var offset = 0
         guard skip("{\"at\":", bytes, &offset), let at = number(bytes, &offset),
-            skip(",\"once\":{\"key\":", bytes, &offset), let name = string(bytes, &offset), !name.isEscaped,
-            (1...IdempotencyKey.keyBytesMax).contains(name.range.count),
-            skip(",\"request\":", bytes, &offset), let hash = string(bytes, &offset),
-            let request = IdempotencyKey.Fingerprint(hexadecimal: bytes.extracting(hash.range))
+            skip(",\"once\":{\"key\":", bytes, &offset), let name = string(bytes, &offset),
+            skip(",\"request\":", bytes, &offset), let request = string(bytes, &offset)
         else { return nil }
-        var key = IdempotencyKey(key: name.unescaped(in: bytes), request: request)
+        var once = OnceMembers(key: name, request: request)
         if skip(",\"slot\":", bytes, &offset) {
-            guard let slotName = string(bytes, &offset), skip(",\"sequence\":", bytes, &offset),
-                let sequence = string(bytes, &offset), let slot = slot(slotName, sequence, in: bytes)
+            guard let slot = string(bytes, &offset), skip(",\"sequence\":", bytes, &offset),
+                let sequence = string(bytes, &offset)
             else { return nil }
-            key.slot = slot
+            (once.slot, once.sequence) = (slot, sequence)
         }
-        guard skip("}", bytes, &offset), let put = simplePut(bytes, at: offset) else { return nil }
+        guard skip("}", bytes, &offset), let put = lastSimplePut(bytes, at: offset),
+            let key = once.idempotencyKey(in: bytes)
+        else { return nil }
         return (ClusterTime(milliseconds: at), key, put)
     }
 
@@ -55,9 +55,18 @@ extension CommandReader {
 
     /// Reads the member `put` and the end of the command.
     @inline(__always)
-    private static func simplePut(_ bytes: Span<UInt8>, at start: Int) -> ParsedPut? {
+    private static func lastSimplePut(_ bytes: Span<UInt8>, at start: Int) -> ParsedPut? {
         var offset = start
-        guard skip(",\"put\":{\"key\":", bytes, &offset), let key = string(bytes, &offset),
+        guard skip(",", bytes, &offset), let put = simplePut(bytes, &offset), skip("}", bytes, &offset),
+            offset == bytes.count
+        else { return nil }
+        return put
+    }
+
+    /// Reads the member `put`, if it has no conditions or lease, and its members have the encoder's order.
+    @inline(__always)
+    static func simplePut(_ bytes: Span<UInt8>, _ offset: inout Int) -> ParsedPut? {
+        guard skip("\"put\":{\"key\":", bytes, &offset), let key = string(bytes, &offset),
             skip(",\"value\":", bytes, &offset), let value = string(bytes, &offset)
         else { return nil }
         var contentType: JSONString?
@@ -72,7 +81,7 @@ extension CommandReader {
             else { return nil }
             lifetime = .ttl(milliseconds: milliseconds)
         }
-        guard skip("}}", bytes, &offset), offset == bytes.count else { return nil }
+        guard skip("}", bytes, &offset) else { return nil }
         return ParsedPut(
             key: key, value: value, isBase64: false, contentType: contentType, precondition: .none,
             lifetime: lifetime)

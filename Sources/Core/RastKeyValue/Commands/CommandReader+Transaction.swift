@@ -65,12 +65,14 @@ extension CommandReader {
     // MARK: Operations
 
     mutating func readStep(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedTransaction.Step {
-        guard let name = try nextName(bytes) else { throw MalformedCommand() }
         let step: ParsedTransaction.Step
-        if name.equals("put", in: bytes) {
-            step = try putStep(try readPut(bytes), bytes)
+        if let put = nextSimplePut(bytes) {
+            step = try putStep(put, bytes)
+        } else if let name = try nextName(bytes) {
+            let isPut = name.equals("put", in: bytes)
+            step = isPut ? try putStep(try readPut(bytes), bytes) : .other(try readOther(name, bytes))
         } else {
-            step = .other(try readOther(name, bytes))
+            throw MalformedCommand()
         }
         guard try nextName(bytes) == nil else { throw MalformedCommand() }
         return step

@@ -202,6 +202,15 @@ struct CommandReader {
         return text
     }
 
+    /// Reads the first member of an object if it is a simple put. Otherwise it reads nothing.
+    @inline(__always)
+    mutating func nextSimplePut(_ bytes: Span<UInt8>) -> ParsedPut? {
+        var offset = position
+        guard scanner.mayNest, let put = Self.simplePut(bytes, &offset) else { return nil }
+        scanner.endMember(at: offset)
+        return put
+    }
+
     mutating func readPut(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedPut {
         var key: JSONString?
         var value: JSONString?
@@ -329,7 +338,7 @@ extension CommandReader {
     }
 
     /// Reads a string into a field that must not have one yet.
-    private mutating func set(_ field: inout JSONString?, _ bytes: Span<UInt8>) throws(MalformedCommand) {
+    mutating func set(_ field: inout JSONString?, _ bytes: Span<UInt8>) throws(MalformedCommand) {
         guard field == nil, case .string(let text) = try next(bytes) else { throw MalformedCommand() }
         field = text
     }

@@ -1,5 +1,4 @@
 // Slots: idempotency keys that share one stored reply (http-api.md §6).
-internal import RastJSON
 
 /// The slot that an idempotency key of the form `rast-slot:SLOT:SEQUENCE:UNIQUE` uses.
 ///
@@ -25,23 +24,23 @@ public struct IdempotencySlot: Hashable, Sendable {
         self.sequence = sequence
     }
 
-    /// Parses a client's idempotency key. Returns nil for an ordinary key, which is any key of another form.
-    public init?(key: Span<UInt8>) {
+    /// The position of `SLOT` in a client's key, and its `SEQUENCE`; nil for an ordinary key, which is any
+    /// key of another form.
+    static func fields(of key: Span<UInt8>) -> (name: Range<Int>, sequence: UInt64)? {
         var offset = 0
         func nextField() -> Range<Int> {
             let start = offset
-            while offset < key.count, key[offset] != UInt8(ascii: ":") { offset += 1 }
-            defer { offset += 1 }
-            return start..<offset
+            var end = start
+            while end < key.count, key[end] != UInt8(ascii: ":") { end &+= 1 }
+            offset = end + 1
+            return start..<end
         }
         guard CommandReader.skip("rast-slot:", key, &offset) else { return nil }
         let (slot, digits, unique) = (nextField(), nextField(), nextField())
         guard !slot.isEmpty, !unique.isEmpty, unique.upperBound == key.count,
             let sequence = UInt64(decimal: key.extracting(digits))
         else { return nil }
-        var name: [UInt8] = []
-        name.append(bytes: key.extracting(slot))
-        self.init(name: name, sequence: sequence)
+        return (slot, sequence)
     }
 }
 

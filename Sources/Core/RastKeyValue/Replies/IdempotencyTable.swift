@@ -28,26 +28,31 @@ struct IdempotencyTable: Sendable {
             + large.bytes
     }
 
-    func reply(for key: [UInt8]) -> StoredReply? {
-        repliesByKey.record(key.span).map(decode)
+    /// The reply that is stored under the key itself.
+    func reply(for key: IdempotencyKey) -> StoredReply? {
+        key.withKey { repliesByKey.record($0) }.map(decode)
     }
 
-    func reply(in slot: IdempotencySlot) -> StoredReply? {
-        repliesBySlot.record(slot.name.span).map(decode)
+    /// The reply in the key's slot.
+    func reply(inSlotOf key: IdempotencyKey) -> StoredReply? { record(inSlotOf: key).map(decode) }
+
+    /// The sequence of that reply. Unlike ``reply(inSlotOf:)``, it copies nothing.
+    func sequence(inSlotOf key: IdempotencyKey) -> UInt64? {
+        record(inSlotOf: key).map { Self.number(.sequence, of: $0) }
     }
 
-    /// The sequence of the slot's reply; nil if it has none. Unlike ``reply(in:)``, it copies nothing.
-    func sequence(in slot: IdempotencySlot) -> UInt64? {
-        repliesBySlot.record(slot.name.span).map { Self.number(.sequence, of: $0) }
-    }
+    /// The accounted size of that reply.
+    func bytes(inSlotOf key: IdempotencyKey) -> Int? { record(inSlotOf: key).map(Self.bytes) }
 
-    /// The accounted size of the slot's reply; nil if it has none.
-    func bytes(in slot: IdempotencySlot) -> Int? { repliesBySlot.record(slot.name.span).map(Self.bytes) }
-
-    /// The size of the slot's large reply; 0 if it has none.
-    func largeBytes(in slot: IdempotencySlot) -> Int {
-        guard large.bytes > 0, let record = repliesBySlot.record(slot.name.span) else { return 0 }
+    /// The size of the large reply in the key's slot; 0 if there is none.
+    func largeBytes(inSlotOf key: IdempotencyKey) -> Int {
+        guard large.bytes > 0, let record = record(inSlotOf: key) else { return 0 }
         return large.reply(at: Self.number(.index, of: record))?.answerBytes ?? 0
+    }
+
+    /// Nil for an ordinary key, and for a slot without a reply.
+    private func record(inSlotOf key: IdempotencyKey) -> Record? {
+        key.withSlotName { $0.isEmpty ? nil : repliesBySlot.record($0) }
     }
 
     /// The cluster time after which the oldest reply, or the oldest large one, may be removed.
@@ -81,9 +86,10 @@ struct IdempotencyTable: Sendable {
     }
 
     /// Adds the newest reply, under its key or the name of its slot. It replaces the slot's earlier reply.
-    mutating func insert(_ key: [UInt8], _ reply: StoredReply) {
+    mutating func insert(_ key: IdempotencyKey, _ reply: StoredReply) {
         lastReplaced = nil
-        guard let replaced = putIntoTree(append(key, reply)) else { return }
+        let record = key.withReplyName { append($0, reply) }
+        guard let replaced = putIntoTree(record) else { return }
         let index = Self.number(.index, of: replaced)
         repliesByAge.removeFirst(skipping: { Self.number(.index, of: $0) < index })
         discount(replaced)
@@ -145,7 +151,7 @@ public struct ReplacedReply: Sendable {
 extension IdempotencyTable {
     /// Adds the newest reply. A lookup by key finds it only after ``indexKeys()``.
     @discardableResult
-    mutating func append(_ key: [UInt8], _ reply: StoredReply) -> Record {
+    mutating func append(_ key: Span<UInt8>, _ reply: StoredReply) -> Record {
         let record = IdempotencyTable.encode(key, reply)
         repliesByAge.append(record)
         large.append(reply)
@@ -218,7 +224,7 @@ extension IdempotencyTable {
         return hash.value
     }
 
-    private static func encode(_ key: [UInt8], _ stored: StoredReply) -> Record {
+    private static func encode(_ key: Span<UInt8>, _ stored: StoredReply) -> Record {
         let start = stored.slot == nil ? headBytes : headBytes + slotBytes
         let count = start + stored.reply.count
         return unsafe withUnsafeTemporaryAllocation(byteCount: count, alignment: 1) { value in
@@ -241,7 +247,7 @@ extension IdempotencyTable {
             }
             let bytes = unsafe UnsafeRawBufferPointer(rebasing: value[..<count])
             return Record(
-                key: key.span, value: unsafe Span(_unsafeBytes: bytes), contentType: Span(), revision: .empty,
+                key: key, value: unsafe Span(_unsafeBytes: bytes), contentType: Span(), revision: .empty,
                 createdRevision: .empty, version: stored.slot == nil ? 1 : slotVersion)
         }
     }

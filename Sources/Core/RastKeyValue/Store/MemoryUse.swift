@@ -1,4 +1,5 @@
 // Estimates the store's memory from lengths alone, so that equal stores have equal sizes.
+internal import RastJSON
 
 /// Estimates in bytes, measured with glibc's allocator on 64-bit Linux.
 ///
@@ -128,25 +129,17 @@ public struct StoreGrowth: Hashable, Sendable {
 
     /// Calls `body` with each key that a transaction may write, in either branch, and its maximum growth.
     public static func forEachKey(of transaction: Transaction, _ body: ([UInt8], _ bytes: Int) -> Void) {
-        for step in transaction.then { forEachKey(of: step, body) }
-        for step in transaction.otherwise { forEachKey(of: step, body) }
-    }
-
-    private static func forEachKey(of step: Transaction.Step, _ body: ([UInt8], Int) -> Void) {
-        switch step {
-        case .put(let key, _, _, _), .update(let key, _, _), .add(let key, _, _), .setExpiry(let key, _):
+        transaction.forEachOperation { step in
+            guard let key = step.putKey else { return }
             var growth = StoreGrowth(idempotencyKey: nil)
             growth.add(step, isIdempotent: false)
             body(key, growth.bytes)
-        case .withPrevious(let step), .conditional(_, _, let step): forEachKey(of: step, body)
-        case .nested(let transaction): forEachKey(of: transaction, body)
-        case .get, .list, .select, .count, .delete, .deleteAll, .deleteRange: return
         }
     }
 
     /// The operations of one branch. `answerBytes` is the size of their results as JSON.
     private init(_ steps: [Transaction.Step], isIdempotent: Bool) {
-        for step in steps { add(step, isIdempotent: isIdempotent) }
+        steps.span.forEachInPlace { add($1, isIdempotent: isIdempotent) }
     }
 
     private mutating func add(_ step: Transaction.Step, isIdempotent: Bool) {
@@ -182,8 +175,8 @@ public struct StoreGrowth: Hashable, Sendable {
 
     private static func answerBytes(_ idempotencyKey: IdempotencyKey?, replyBytes: Int) -> Int {
         guard let idempotencyKey else { return 0 }
-        let keyBytes =
-            idempotencyKey.slot.map { $0.name.count + IdempotencyTable.slotBytes } ?? idempotencyKey.key.count
+        let nameCount = idempotencyKey.slotNameCount
+        let keyBytes = nameCount > 0 ? nameCount + IdempotencyTable.slotBytes : idempotencyKey.keyCount
         return MemoryUse.record(IdempotencyTable.headBytes + keyBytes + replyBytes)
             + MemoryUse.nodeBytesPerRecord
             + MemoryLayout<Record>.stride

@@ -93,7 +93,7 @@ public struct Restoration: ~Copyable {
         else { return false }
         lastReplyIndex = answer.index
         storedReplyCount += 1
-        if keepsRecords { store.storedReplies.append(key, answer) }
+        if keepsRecords { store.storedReplies.append(key.span, answer) }
         return true
     }
 

@@ -13,13 +13,14 @@ extension Store {
         let now = max(clusterTime, at)
         storedReplies.removeExpired(by: now, limit: Store.removalsMax)
         // This also applies to a key with a slot, which was an ordinary key before the format was activated.
-        if let stored = storedReplies.reply(for: idempotencyKey.key) {
+        if let stored = storedReplies.reply(for: idempotencyKey) {
             advance(to: at)
             return replay(stored, for: idempotencyKey)
         }
-        if let slot = idempotencyKey.slot, let last = storedReplies.sequence(in: slot) {
+        if let sequence = idempotencyKey.sequence, let last = storedReplies.sequence(inSlotOf: idempotencyKey)
+        {
             // The table gains no reply. The leader has decided whether this one may be larger (rule 34).
-            guard slot.sequence > last else { return repeatWrite(idempotencyKey, in: slot, at) }
+            guard sequence > last else { return repeatWrite(idempotencyKey, at) }
         } else if !storedReplies.hasCapacity(for: Self.replyBytesMax(for: idempotencyKey)) {
             advance(to: at)
             return finish(.refused, .keysFull)
@@ -34,16 +35,14 @@ extension Store {
     }
 
     private mutating func store(_ reply: Reply, as json: [UInt8], for idempotencyKey: IdempotencyKey) {
-        let slotWrite = idempotencyKey.slot.map {
-            SlotWrite(
-                sequence: $0.sequence, keyHash: IdempotencyKey.hash(of: idempotencyKey.key),
-                appliedAt: clusterTime)
+        let slotWrite = idempotencyKey.sequence.map {
+            SlotWrite(sequence: $0, keyHash: idempotencyKey.keyHash, appliedAt: clusterTime)
         }
         var stored = StoredReply(
             index: appliedIndex, at: clusterTime, request: idempotencyKey.request, revision: revision,
             reply: json, slot: slotWrite)
         if rules.keepsLargeReplies { stored.large = reply.largeTransaction?.detached }
-        storedReplies.insert(idempotencyKey.slot?.name ?? idempotencyKey.key, stored)
+        storedReplies.insert(idempotencyKey, stored)
     }
 
     /// The limits of a transaction with this idempotency key.
@@ -51,14 +50,14 @@ extension Store {
         var limits = TransactionLimits(isReplyStored: true)
         if !rules.dropsLargeResults { limits.answerBytesMax = IdempotencyKey.answerBytesMax }
         guard rules.keepsLargeReplies else { return limits }
-        let replaced = idempotencyKey.slot.map(storedReplies.largeBytes) ?? 0
+        let replaced = storedReplies.largeBytes(inSlotOf: idempotencyKey)
         limits.largeReplies = (largeReplyBytes - replaced, idempotencyKey.largeBytesMax)
         return limits
     }
 
     private static func replyBytesMax(for idempotencyKey: IdempotencyKey) -> Int {
         IdempotencyTable.bytes(
-            key: idempotencyKey.key.count,
+            key: idempotencyKey.keyCount,
             reply: IdempotencyKey.answerBytesMax + TransactionReply.storedBytesMore)
     }
 
@@ -72,18 +71,17 @@ extension Store {
     }
 
     /// Answers a write whose sequence is not higher than that of its slot's reply.
-    private mutating func repeatWrite(
-        _ idempotencyKey: IdempotencyKey, in slot: IdempotencySlot, _ at: ClusterTime
-    ) -> Reply {
+    private mutating func repeatWrite(_ idempotencyKey: IdempotencyKey, _ at: ClusterTime) -> Reply {
         advance(to: at)
-        guard var stored = storedReplies.reply(in: slot), stored.slot?.sequence == slot.sequence,
-            stored.slot?.keyHash == IdempotencyKey.hash(of: idempotencyKey.key)
+        guard var stored = storedReplies.reply(inSlotOf: idempotencyKey),
+            stored.slot?.sequence == idempotencyKey.sequence,
+            stored.slot?.keyHash == idempotencyKey.keyHash
         else { return finish(.refused, .superseded) }
         let reply = replay(stored, for: idempotencyKey)
         if case .replayed = reply {
             // The slot is in use, so its ten minutes begin again.
             (stored.index, stored.at) = (appliedIndex, clusterTime)
-            storedReplies.insert(slot.name, stored)
+            storedReplies.insert(idempotencyKey, stored)
         }
         return reply
     }
@@ -95,17 +93,19 @@ extension Store {
 
     /// Whether a write with this key would be answered from a stored reply, or be superseded by one.
     public func hasSeen(_ idempotencyKey: IdempotencyKey) -> Bool {
-        if storedReplies.reply(for: idempotencyKey.key) != nil { return true }
-        guard let slot = idempotencyKey.slot, let last = storedReplies.sequence(in: slot) else {
-            return false
-        }
-        return slot.sequence <= last
+        if storedReplies.reply(for: idempotencyKey) != nil { return true }
+        guard let sequence = idempotencyKey.sequence,
+            let last = storedReplies.sequence(inSlotOf: idempotencyKey)
+        else { return false }
+        return sequence <= last
     }
 
     /// The size of all stored replies, as the leader counts it. It exceeds their memory.
+    @inline(__always)
     public var storedReplyBytes: Int { storedReplies.bytes + largeReplyBytes }
 
     /// The part of ``storedReplyBytes`` that is kept for ``IdempotencyKey/largeMilliseconds`` only.
+    @inline(__always)
     public var largeReplyBytes: Int { storedReplies.large.bytes }
 
     /// The part of ``storedReplyBytes`` that the last applied entry has added, without large results.
@@ -116,8 +116,9 @@ extension Store {
         lastStoredReplyBytes > 0 ? storedReplies.lastReplaced : nil
     }
 
-    /// The part of ``storedReplyBytes`` that belongs to a slot, without large results; nil if it has none.
-    public func storedReplyBytes(in slot: IdempotencySlot) -> Int? { storedReplies.bytes(in: slot) }
+    /// The part of ``storedReplyBytes`` that belongs to a key's slot, without large results. Nil for an
+    /// ordinary key, and for a slot without a reply.
+    public func storedReplyBytes(inSlotOf key: IdempotencyKey) -> Int? { storedReplies.bytes(inSlotOf: key) }
 
     /// A hash of the last use of all slots; 0 without slots. Unlike ``hash``, it follows from the content.
     public var slotsHash: UInt64 { storedReplies.slotsHash }
@@ -136,10 +137,10 @@ extension Store {
     }
 }
 
-extension IdempotencySlot {
-    /// The part of ``Store/storedReplyBytes`` that the slot takes with a reply of this many bytes of JSON.
-    public func storedBytes(withReply replyBytes: Int) -> Int {
-        IdempotencyTable.bytes(key: name.count, reply: IdempotencyTable.slotBytes + replyBytes)
+extension IdempotencyKey {
+    /// The part of ``Store/storedReplyBytes`` that its slot takes with a reply of this many bytes of JSON.
+    public func slotBytes(withReply replyBytes: Int) -> Int {
+        IdempotencyTable.bytes(key: slotNameCount, reply: IdempotencyTable.slotBytes + replyBytes)
     }
 }
 

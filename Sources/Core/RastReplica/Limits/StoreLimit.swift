@@ -135,11 +135,11 @@ struct StoreLimit: Sendable {
     ) -> Bool {
         let pool = replyPoolBytes(beside: store)
         let limit = min(pool, IdempotencyKey.bytesMax)
-        guard let slot = key.slot, let held = store.storedReplyBytes(in: slot) else {
+        guard let held = store.storedReplyBytes(inSlotOf: key) else {
             // The store enforces its own limit on new keys. A token's share must be a part of that limit.
             return admits(reply, of: key.owner, within: key.owner == 0 ? pool : limit, in: store, proposed)
         }
-        return reply <= max(held, slot.storedBytes(withReply: Self.smallReplyBytes))
+        return reply <= max(held, key.slotBytes(withReply: Self.smallReplyBytes))
             || admits(reply - held, of: key.owner, within: limit + slotMarginBytes, in: store, proposed)
     }
 

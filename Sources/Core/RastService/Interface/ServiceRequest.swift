@@ -131,17 +131,13 @@ public struct PutOperation: Sendable {
     /// Empty: `application/octet-stream`.
     public let contentType: ByteSlice
     public let lifetime: Lifetime
-    private let conditions: Conditions?
+    private let conditions: Conditions
 
-    /// Out of line, because a request is moved several times, and beyond 128 bytes each move is a call.
-    private final class Conditions: Sendable {
-        let precondition: Precondition
-        let idempotencyKey: IdempotencyKey?
-
-        init(_ precondition: Precondition, _ idempotencyKey: IdempotencyKey?) {
-            self.precondition = precondition
-            self.idempotencyKey = idempotencyKey
-        }
+    /// One word, because a request is moved several times, and beyond 128 bytes each move is a call.
+    private enum Conditions: Sendable {
+        case none
+        case key(IdempotencyKey)
+        indirect case precondition(Precondition, IdempotencyKey?)
     }
 
     public init(
@@ -152,12 +148,24 @@ public struct PutOperation: Sendable {
         self.value = value
         self.contentType = contentType
         self.lifetime = lifetime
-        let isPlain = precondition.isEmpty && idempotencyKey == nil
-        conditions = isPlain ? nil : Conditions(precondition, idempotencyKey)
+        if precondition.isEmpty {
+            conditions = idempotencyKey.map { .key($0) } ?? Conditions.none
+        } else {
+            conditions = .precondition(precondition, idempotencyKey)
+        }
     }
 
-    public var precondition: Precondition { conditions?.precondition ?? .none }
-    public var idempotencyKey: IdempotencyKey? { conditions?.idempotencyKey }
+    public var precondition: Precondition {
+        if case .precondition(let precondition, _) = conditions { precondition } else { .none }
+    }
+
+    public var idempotencyKey: IdempotencyKey? {
+        switch conditions {
+        case .none: nil
+        case .key(let key): key
+        case .precondition(_, let key): key
+        }
+    }
 }
 
 /// The part of the state that a read needs.

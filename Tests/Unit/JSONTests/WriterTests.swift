@@ -19,6 +19,35 @@ func decimal(value: UInt64, text: String) {
     #expect(written { $0.append(decimal: value) } == text)
 }
 
+@Test("only lower-case hexadecimal digits are parsed, at each position")
+func hexadecimalParsed() {
+    for position in 0..<8 {
+        for byte in UInt8.min...UInt8.max {
+            var text = Array("x09af18be".utf8)
+            text[1 + position] = byte
+            let isDigit = "0123456789abcdef".utf8.contains(byte)
+            let expected = isDigit ? UInt32(String(decoding: text[1...], as: UTF8.self), radix: 16) : nil
+            let parsed = UInt32(hexadecimal8: text.span, at: 1)
+            #expect(parsed == expected)
+        }
+    }
+}
+
+@Test("a plain text ends at its first special byte, at any length and position")
+func plainTexts() {
+    for count in Array(0...40) + Array(125...200) {
+        var text = [UInt8](repeating: 0x61, count: count)
+        #expect(written { $0.append(jsonString: text.span) }.utf8.count == count + 2)
+        for position in text.indices {
+            text[position] = 0x22
+            let quoted = [0x22] + text
+            let range = JSONString(plainAt: 0, in: quoted.span)?.range
+            #expect(range == 1..<position + 1)
+            text[position] = 0x61
+        }
+    }
+}
+
 @Test("hexadecimal numbers have eight digits")
 func hexadecimal() {
     #expect(written { $0.append(hexadecimal8: 0) } == "00000000")

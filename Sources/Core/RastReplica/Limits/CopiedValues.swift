@@ -28,7 +28,8 @@ extension Replica {
     /// The values are copied in a trial and in the store. The plan has room for one value of any size.
     private func copiesTooMuch(_ transaction: Transaction) -> Bool {
         var bytes = (sum: 0, largest: 0)
-        transaction.forEachKeyWithCopiedValue { key in
+        transaction.forEachOperation { step in
+            guard let key = step.keyWithCopiedValue else { return }
             let size = store.memoryBytes(ofKey: key.span)
             bytes = (bytes.sum + size, max(bytes.largest, size))
         }
@@ -36,21 +37,14 @@ extension Replica {
     }
 }
 
-extension Transaction {
-    fileprivate func forEachKeyWithCopiedValue(_ body: ([UInt8]) -> Void) {
-        for step in then { step.forEachKeyWithCopiedValue(body) }
-        for step in otherwise { step.forEachKeyWithCopiedValue(body) }
-    }
-}
-
 extension Transaction.Step {
-    fileprivate func forEachKeyWithCopiedValue(_ body: ([UInt8]) -> Void) {
+    /// The key whose present value it writes again.
+    fileprivate var keyWithCopiedValue: [UInt8]? {
         switch self {
-        case .setExpiry(let key, _): body(key)
-        case .update(let key, let value, _): if value == nil { body(key) }
-        case .withPrevious(let step), .conditional(_, _, let step): step.forEachKeyWithCopiedValue(body)
-        case .nested(let transaction): transaction.forEachKeyWithCopiedValue(body)
-        case .put, .add, .get, .list, .select, .count, .delete, .deleteAll, .deleteRange: return
+        case .setExpiry(let key, _): key
+        case .update(let key, let value, _): value == nil ? key : nil
+        case .put, .add, .get, .list, .select, .count, .delete, .deleteAll, .deleteRange: nil
+        case .withPrevious, .conditional, .nested: nil
         }
     }
 }

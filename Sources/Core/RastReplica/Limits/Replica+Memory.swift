@@ -111,15 +111,19 @@ extension Replica {
         let fits =
             growth.bytes == 0 || storeLimit.hasRoom(for: keys, upTo: taken + growth.bytes)
             || hasAppliedTrials && isOverwrite()
-        let replyFits =
-            idempotencyKey.map {
-                storeLimit.admits(
-                    reply: growth.answerBytes, for: $0, in: store, plus: proposedGrowthBytes + large)
-            } ?? true
-        storeLimit.quotas.follow(store, in: raft.term, lastIndex: raft.log.lastIndex, cache)
+        var replyFits = true
+        if let idempotencyKey {
+            replyFits = storeLimit.admits(
+                reply: growth.answerBytes, for: idempotencyKey, in: store, plus: proposedGrowthBytes + large)
+        }
+        if storeLimit.quotas.mayLimitWrites(in: raft.term) {
+            storeLimit.quotas.follow(store, in: raft.term, lastIndex: raft.log.lastIndex, cache)
+        }
         var charges = storeLimit.quotas.charges(of: keys, key: key, bytes: growth.bytes)
         let isHarmless = !charges.isEmpty && hasAppliedTrials && isOverwrite()
-        if fits, replyFits, storeLimit.quotas.admits(charges, isHarmless: isHarmless, in: store) {
+        if fits, replyFits,
+            charges.isEmpty || storeLimit.quotas.admits(charges, isHarmless: isHarmless, in: store)
+        {
             storeLimit.quotas.record(charges, at: index)
             storeLimit.shares.reserve(growth.answerBytes, for: owner, at: index)
             return nil

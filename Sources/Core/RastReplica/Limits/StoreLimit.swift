@@ -56,6 +56,7 @@ struct StoreLimit: Sendable {
     var largeBytesMax: Int { replyBytes / 2 }
 
     /// The most that all proposed entries together add to the large replies.
+    @inline(__always)
     func proposedLargeBytes(in store: borrowing Store) -> Int {
         LogIndex(store.appliedIndex) < lastLargeReply ? max(0, largeBytesMax - store.largeReplyBytes) : 0
     }
@@ -109,6 +110,7 @@ struct StoreLimit: Sendable {
             && after.dataMemoryBytes - Self.digitBytesMax <= max(bytesMax, leastDataBytes)
     }
 
+    @inline(__always)
     func replyPoolBytes(beside store: borrowing Store) -> Int {
         replyBytes + max(0, bytesMax - store.dataMemoryBytes) / 2
     }
@@ -130,11 +132,16 @@ struct StoreLimit: Sendable {
     ///
     /// A slot that has a reply must keep working while other keys fill the table. So only its growth counts,
     /// small replies are always admitted, and larger ones have a margin that new keys cannot use.
+    ///
+    /// It is inlined, because a call would copy the store and the projection for each write with a key.
+    @inline(__always)
     func admits(
         reply: Int, for key: IdempotencyKey, in store: borrowing Store, plus proposed: Int = 0
     ) -> Bool {
         let pool = replyPoolBytes(beside: store)
         let limit = min(pool, IdempotencyKey.bytesMax)
+        // This is the strictest of the limits below, so the slot is looked up only if memory is short.
+        if admits(reply, of: key.owner, within: limit, in: store, proposed) { return true }
         guard let held = store.storedReplyBytes(inSlotOf: key) else {
             // The store enforces its own limit on new keys. A token's share must be a part of that limit.
             return admits(reply, of: key.owner, within: key.owner == 0 ? pool : limit, in: store, proposed)
@@ -145,6 +152,7 @@ struct StoreLimit: Sendable {
 
     /// Replies get their own memory, and half of what keys leave free. A token gets no more of that than it
     /// leaves to the others.
+    @inline(__always)
     private func admits(
         _ reply: Int, of owner: UInt64, within limit: Int, in store: borrowing Store, _ proposed: Int
     ) -> Bool {

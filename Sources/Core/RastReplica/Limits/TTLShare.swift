@@ -12,6 +12,7 @@ extension StoreLimit {
     var bytesMaxWithTTL: Int { bytesMax - reserveBytes }
 
     /// Whether a write certainly fits if the store has at most `bytes` afterwards.
+    @inline(__always)
     func hasRoom(for keys: GrowingKeys, upTo bytes: Int) -> Bool {
         bytes <= bytesMaxWithTTL || bytes <= bytesMax && !keys.mayHaveTTL
     }

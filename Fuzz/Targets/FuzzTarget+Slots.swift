@@ -9,7 +9,7 @@ extension FuzzTarget {
         var sequences: [[UInt8]: UInt64] = [:]
         var ordinaryKeys: Set<[UInt8]> = []
         for key in bytes.split(separator: 0x0A).map(Array.init) {
-            let slot = IdempotencySlot(key: key.span)
+            let slot = IdempotencyKey(parsing: key.span, request: .init(high: 1, low: 2)).slot
             try expect(slot == Self.slot(of: key), "the parsers disagree")
             guard key.count <= IdempotencyKey.keyBytesMax, key.allSatisfy({ (0x20...0x7E).contains($0) })
             else { continue }

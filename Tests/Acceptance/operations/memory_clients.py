@@ -11,7 +11,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from lib.cluster import ENVIRONMENT, NETWORK_ERRORS
-from memory_nodes import PATIENCE_SECONDS, LimitedCluster
+from memory_nodes import LimitedCluster
 from memory_store import TEXT, key
 
 # Small, so that a slow reader's data waits in the node.
@@ -40,7 +40,7 @@ class SlowBackup:
 
     def __init__(self, cluster: LimitedCluster, node: int) -> None:
         self.cluster = cluster
-        self.link = connect(cluster, node, PATIENCE_SECONDS)
+        self.link = connect(cluster, node, cluster.patience)
         self.link.sendall(head("GET /backup?redirect=no&timeout=60s", cluster.admin_token))
         self.response = http.client.HTTPResponse(self.link)
         self.response.begin()

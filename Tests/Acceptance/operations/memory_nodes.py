@@ -35,6 +35,8 @@ class LimitedCluster(Cluster):
         secrets = Secrets(rast, folder) if uses_tls else None
         super().__init__("node", rast, folder, secrets=secrets)
         self.memory = memory
+        # A suspended follower responds only after the others have written snapshots of their full stores.
+        self.patience = PATIENCE_SECONDS * (1 + memory / (1024 * MIB))
         self.groups = {node: f"rast-{os.getpid()}-{node}" for node in NODES}
         self.has_cgroups = False
         # Why the disks cannot be slowed, or None if they can.
@@ -103,8 +105,8 @@ class Link:
         self.cluster, self.node = cluster, node
         self.headers = {"Authorization": f"Bearer {cluster.admin_token}"} if cluster.admin_token else {}
         address = cluster.endpoint(node)
-        self.connection = (http.client.HTTPSConnection(address, timeout=PATIENCE_SECONDS, context=cluster.tls)
-                           if cluster.tls else http.client.HTTPConnection(address, timeout=PATIENCE_SECONDS))
+        self.connection = (http.client.HTTPSConnection(address, timeout=cluster.patience, context=cluster.tls)
+                           if cluster.tls else http.client.HTTPConnection(address, timeout=cluster.patience))
 
     def __enter__(self) -> "Link":
         return self
@@ -114,7 +116,7 @@ class Link:
 
     def attempt(self, method: str, path: str, body: bytes | None = None) -> bytes | None:
         """Returns the body of a success, or None if the store is full."""
-        deadline = time.monotonic() + PATIENCE_SECONDS
+        deadline = time.monotonic() + self.cluster.patience
         while True:
             try:
                 self.connection.request(method, path, body, self.headers)

@@ -15,7 +15,7 @@ from typing import Any
 
 from lib.cluster import NODES
 from memory_clients import SlowBackup, SlowClients
-from memory_nodes import MIB, PATIENCE_SECONDS, Link
+from memory_nodes import MIB, Link
 from memory_store import Store
 
 SLOW_DISK_BYTES_PER_SECOND = 20_000_000
@@ -100,7 +100,7 @@ class Run:
 
     def supervise(self, step: Future[None]) -> None:
         """Samples the memory until the step has finished. Raises the first failure of any thread."""
-        deadline = time.monotonic() + PATIENCE_SECONDS * (1 + self.cluster.memory / (1024 * MIB))
+        deadline = time.monotonic() + self.cluster.patience
         while True:
             is_done = step.done()
             self.cluster.sample_memory()

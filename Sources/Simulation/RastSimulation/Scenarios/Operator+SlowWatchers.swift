@@ -165,7 +165,7 @@ extension Operator {
             resume()
         }
         expect("the follower has lost its leader") { _ in follower.process?.service.state.hasLeader != true }
-        then { [self] in
+        then {
             watches[0].written = []
             resume()
         }

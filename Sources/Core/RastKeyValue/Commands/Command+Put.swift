@@ -12,9 +12,10 @@ extension Command {
             out.append(literal: separator)
             return appendPutOpening(escaping: key, value: value, contentType: contentType, to: &out)
         }
-        // One write takes half the instructions of single appends. The literals below have 36 bytes. The
-        // rest is for the members that follow, so that a long value is not copied again for them.
-        let capacity = separator.utf8CodeUnitCount + key.count + value.count + contentType.count + 80
+        // One write takes half the instructions of single appends. The literals below have 36 bytes. A
+        // long value gets room for the members that follow, so that it is not copied again for them.
+        let spare = min(value.count / 8, 256)
+        let capacity = separator.utf8CodeUnitCount + key.count + value.count + contentType.count + 36 + spare
         out.append(addingCapacity: capacity) { output in
             unsafe output.withUnsafeMutableBufferPointer { buffer, count in
                 guard let start = buffer.baseAddress else { return }

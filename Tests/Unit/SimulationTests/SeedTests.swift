@@ -89,7 +89,7 @@ struct SeedTests {
         (1...200 as ClosedRange<UInt64>).contains { seed in
             var plan = SimulationPlan(seed: seed, nodes: 5)
             plan.hasOperator = Fault.mistakes.contains(fault)
-            (plan.milliseconds, plan.faults) = (plan.hasOperator ? 600 : 30_000, .none)
+            (plan.milliseconds, plan.faults) = (plan.hasOperator ? 6_000 : 30_000, .none)
             for needed in [fault, .diskWiped, .membersChanged] { plan.faults.insert(needed) }
             // The older copy of a disk is taken at a crash.
             if fault == .diskRolledBack { plan.faults.insert(.processKilled) }

@@ -79,6 +79,7 @@ extension Raft {
             self.leadership?.nextQuorumCheck = now + settings.heartbeat
         }
         maybeSendTimeoutNow(into: &out)
+        extendTransferIfUncommitted()
         if let transfer = self.leadership?.transfer, now >= transfer.deadline {
             self.leadership?.transfer = nil
             out.append(.transferred(false))

@@ -25,6 +25,8 @@ public struct LeaderState: Sendable {
     struct Transfer: Hashable, Sendable {
         let to: NodeID
         var deadline: Instant
+        /// The deadline is not extended after this time.
+        let latestDeadline: Instant
         /// The target's last acknowledged index, and since when this transfer has known it.
         var match = LogIndex.zero
         var matchSince: Instant

@@ -46,7 +46,9 @@ extension Raft {
         let diskTime = peer?.appendDelay.delay(at: now)
         let patience = 4 * min(diskTime?.nanoseconds ?? 0, 2 * settings.electionTimeout.nanoseconds)
         let deadline = now + settings.electionTimeout + Interval(nanoseconds: patience)
-        leadership?.transfer = LeaderState.Transfer(to: target, deadline: deadline, matchSince: now)
+        leadership?.transfer = LeaderState.Transfer(
+            to: target, deadline: deadline, latestDeadline: deadline + (diskTime ?? .milliseconds(0)),
+            matchSince: now)
         maybeSendTimeoutNow(into: &out)
     }
 
@@ -68,6 +70,15 @@ extension Raft {
         }
         self.leadership?.transfer?.isTimeoutNowSent = true
         send(.timeoutNow, to: transfer.to, into: &out)
+    }
+
+    /// Gives the target more time while the leader's last entries are not committed. A new write would wait
+    /// behind those entries anyway, and on a narrow link one of them can outlast the whole transfer.
+    mutating func extendTransferIfUncommitted() {
+        guard let transfer = leadership?.transfer, now >= transfer.deadline, now < transfer.latestDeadline,
+            !transfer.isTimeoutNowSent, commit < log.lastIndex, !mustStepDown
+        else { return }
+        leadership?.transfer?.deadline = now + settings.electionTimeout
     }
 
     /// Whether a quorum of active peers has no longer log than the target, as far as this leader knows.

@@ -64,6 +64,8 @@ class Store:
         small_bytes = min(self.usual.value_bytes, self.other.value_bytes)
         self.batch_numbers = STRIDE * max(1, min(STEPS_MAX, BATCH_BYTES // small_bytes) // STRIDE)
         self.batches: dict[int, Layout] = {}
+        # A node that is short of memory reports its store's present size as the limit, so this is the highest one.
+        self.bytes_max = 0
         self.counters_lock = threading.Lock()
         self.written_keys = self.written_bytes = self.written_batches = 0
 
@@ -135,7 +137,8 @@ class Store:
                 while self.write(link, next(self.missing_batches()), self.usual):
                     pass
                 store = link.status()["store"]
-                if store["memoryBytes"] + 2 * batch_bytes >= 0.98 * store["maxBytes"]:
+                self.bytes_max = max(self.bytes_max, store["maxBytes"])
+                if store["memoryBytes"] + 2 * batch_bytes >= 0.98 * self.bytes_max:
                     return
                 if len(self.batches) > count:
                     grown_at, count = time.monotonic(), len(self.batches)

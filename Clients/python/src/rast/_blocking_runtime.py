@@ -50,6 +50,12 @@ class Resources:
             if endpoint in (None, key[0]) and (pool := self.pools.pop(key, None)):
                 pool.close()
 
+    def close_pool(self, pool: urllib3.HTTPConnectionPool) -> None:
+        """Concurrent attempts report the same failure, which must not close the pool's successor."""
+        for key, present in list(self.pools.items()):
+            if present is pool and (removed := self.pools.pop(key, None)):
+                removed.close()
+
 
 def _interrupt(wait: Any) -> None:
     # gevent may have replaced the class since the event was created.
@@ -198,6 +204,9 @@ class BlockingRuntime:
                 failure.is_overload = is_responding(resources.responded_at.get(attempt.endpoint, -math.inf), attempt)
                 if not failure.is_overload and pool in list(resources.pools.values()):
                     resources.close_pools(attempt.endpoint)
+            elif failure.may_be_applied:
+                # A load balancer that has restarted would reset the other idle connections too, one for each retry.
+                resources.close_pool(pool)
             raise
         resources.responded_at[attempt.endpoint] = now()
         return reply

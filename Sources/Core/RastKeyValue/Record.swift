@@ -28,7 +28,7 @@
 /// | ``IdempotencyTable`` | a stored reply, by its idempotency key or slot |
 /// | ``WriterNames`` | the number of a token's name |
 public struct Record: @unchecked Sendable {
-    @usableFromInline let storage: RecordStorage
+    @usableFromInline private(set) var storage: RecordStorage
 
     /// The header. Unlike `ManagedBuffer.header`, this does not check for exclusive access.
     @inlinable @inline(__always) var header: RecordHeader {
@@ -93,6 +93,9 @@ public struct Record: @unchecked Sendable {
     func setRevisionSize(_ size: Int) {
         unsafe storage.withUnsafeMutablePointerToHeader { unsafe $0.pointee.revisionSize = size }
     }
+
+    /// Whether releasing this value frees the record.
+    mutating func isLastReference() -> Bool { isKnownUniquelyReferenced(&storage) }
 
     /// Whether both records have the same value and content type.
     func hasContent(of other: Record) -> Bool {

@@ -223,6 +223,27 @@ struct TreeTests {
         #expect(tree.nodeCount(notSharedWith: before) <= 2 * tree.depth)
     }
 
+    @Test("releasing a copy frees exactly the records that only it has, also in many batches")
+    func releasing() {
+        struct Observer { weak var storage: AnyObject? }
+        var random = SplitMix64(seed: 5)
+        var tree = Tree()
+        let keys = (0..<30_000).map { _ in random.bytes(count: 12) }
+        let observers = keys.map { key in
+            let record = makeRecord(key, 1)
+            tree.put(record)
+            return Observer(storage: Mirror(reflecting: record).children.first?.value as AnyObject)
+        }
+        var copy: Tree? = tree
+        // Some subtrees remain shared, and others lose a part of their records.
+        let isKept = keys.map { $0[0] < 64 || $0[11] < 64 }
+        for (key, isKept) in zip(keys, isKept) where !isKept { tree.remove(key.span) }
+        #expect(observers.allSatisfy { $0.storage != nil })
+        #expect(copy.take()?.count == keys.count)
+        #expect(observers.map { $0.storage != nil } == isKept)
+        #expect(keys.map { tree.record($0.span)?.key == $0 } == isKept)
+    }
+
     @Test("keys that come in order fill their leaves")
     func ascending() {
         var tree = Tree()

@@ -9,6 +9,8 @@ struct TreeNodeHeader {
     /// Invariant: at most the common prefix of the first and the last key.
     var prefixCount: Int
     let isLeaf: Bool
+    /// Whether it has given up its records and children, just before it is freed.
+    var isDismantled = false
     var revisions = RevisionBounds()
     var size = SubtreeSize()
     /// The shared bytes, if they are at most `prefixInlineMax`. With them, a search rarely reads a record.
@@ -59,9 +61,10 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
     }
 
     deinit {
-        prefetchRecords(0..<count, bytes: 1)
-        unsafe records.deinitialize(count: count)
-        if !isLeaf { unsafe children.deinitialize(count: count + 1) }
+        if unsafe headerPointer.pointee.isDismantled { return }
+        var garbage = RecordGarbage(recordCount: size.recordCount)
+        dismantle(into: &garbage)
+        garbage.free()
     }
 
     /// A pointer to the header. The property `header` checks for exclusive access at each use, which takes a

@@ -43,9 +43,10 @@ extension Store {
         changeSet.leases.remove(id)
         for key in keys { changeSet.delete(key) }
         exchangeTrees(with: &changeSet)
-        commit(changeSet, .revoke)
+        let count = changeSet.changes.count
+        commit(&changeSet, .revoke)
         stateHash.mix(id)
-        return .revoked(lease: id, deleted: changeSet.changes.count, revision: revision)
+        return .revoked(lease: id, deleted: count, revision: revision)
     }
 
     /// Removes the keys whose TTL is over at this command's time, and the leases that have expired by the
@@ -71,9 +72,9 @@ extension Store {
         }
         if rules.expiresLeasesFirst { changeSet.expireKeys(by: clusterTime) }
         exchangeTrees(with: &changeSet)
-        commit(changeSet, .expire)
         // A key leaves two trees, and leases count too: a follower may apply many such entries at once.
         effort += changeSet.changes.count + 2 * ended.count
+        commit(&changeSet, .expire)
         for id in ended { stateHash.mix(id) }
         return .none
     }

@@ -14,27 +14,34 @@ struct ChangeSet {
         case failed(OperationFailure)
     }
 
-    enum AppliedChange {
-        case put(Record, replaced: Record?)
-        case delete(Record)
-        /// The key's TTL is over, or its lease has ended.
-        case expire(Record)
+    struct AppliedChange: RecordHolder {
+        enum Kind {
+            case put(replaced: Record?)
+            case delete
+            /// The key's TTL is over, or its lease has ended.
+            case expire
+        }
+
+        /// The record that is stored or removed.
+        let record: Record
+        let kind: Kind
+
+        init(_ kind: Kind, _ record: Record) { (self.record, self.kind) = (record, kind) }
 
         var previous: Record? {
-            switch self {
-            case .put(_, let replaced): replaced
-            case .delete(let record), .expire(let record): record
+            switch kind {
+            case .put(let replaced): replaced
+            case .delete, .expire: record
             }
         }
 
         /// Whether the key has no TTL or lease, before and after it.
         var isBetweenKeptStates: Bool {
-            if case .put(let record, _) = self, record.expiry != .none { return false }
-            return previous.map { $0.expiry == .none } ?? true
+            record.expiry == .none && previous.map { $0.expiry == .none } ?? true
         }
 
         var isRepeat: Bool {
-            if case .put(let record, let replaced?) = self { record.repeats(replaced) } else { false }
+            if case .put(let replaced?) = kind { record.repeats(replaced) } else { false }
         }
     }
 
@@ -107,7 +114,7 @@ struct ChangeSet {
         case .list(let prefix, let limit): return try list(KeyRange(prefix: prefix), limit)
         case .delete(let key):
             guard let record = tree.remove(key.span) else { return try fitting(.deleted(0)) }
-            try addChecked(.delete(record))
+            try addChecked(AppliedChange(.delete, record))
             return try fitting(.deleted(1))
         case .deleteAll(let prefix): return try deleteChecked(KeyRange(prefix: prefix))
         case .deleteRange(let range):
@@ -163,7 +170,7 @@ struct ChangeSet {
             return record
         }
         guard let record = stored else { throw .malformed }
-        try addChecked(.put(record, replaced: replaced))
+        try addChecked(AppliedChange(.put(replaced: replaced), record))
         if let replaced, replaced.isLockLosingLease(to: expiry), rules.keepsLocksOnLeases {
             throw .failed(.lockLosesLease)
         }
@@ -210,10 +217,12 @@ struct ChangeSet {
             records.append(record)
             return true
         }
-        for record in records {
-            record.withKey { _ = tree.remove($0) }
-            add(.delete(record))
+        for index in records.indices {
+            records.prefetch(index + 16)
+            tree.removePresentKey(of: records[index])
+            add(AppliedChange(.delete, records[index]))
         }
+        records.removeInBatches(from: 0)
     }
 
     /// Removes as many keys whose TTL is over as the revision has room for.
@@ -224,12 +233,12 @@ struct ChangeSet {
 
     /// Removes an expired key, if it exists.
     mutating func expire(_ key: [UInt8]) {
-        if let record = tree.remove(key.span) { add(.expire(record)) }
+        if let record = tree.remove(key.span) { add(AppliedChange(.expire, record)) }
     }
 
     /// Deletes a key, if it exists.
     mutating func delete(_ key: [UInt8]) {
-        if let record = tree.remove(key.span) { add(.delete(record)) }
+        if let record = tree.remove(key.span) { add(AppliedChange(.delete, record)) }
     }
 
     private mutating func addChecked(_ change: AppliedChange) throws(AbortReason) {
@@ -246,11 +255,12 @@ struct ChangeSet {
     /// Records a change that was made in the tree, and updates the counters and leases.
     private mutating func add(_ change: AppliedChange) {
         changes.append(change)
-        switch change {
-        case .put(let record, let replaced):
+        let record = change.record
+        switch change.kind {
+        case .put(let replaced):
             bytes += record.valueCount - (replaced?.valueCount ?? -record.keyCount)
             leases.updateIndexes(from: replaced, to: record)
-        case .delete(let record), .expire(let record):
+        case .delete, .expire:
             bytes -= record.keyCount + record.valueCount
             leases.updateIndexes(from: record, to: nil)
         }
@@ -281,17 +291,21 @@ struct ChangeSet {
         return result
     }
 
+    /// Forgets the changes once they are committed.
+    mutating func releaseChanges() { changes.removeInBatches(from: 0) }
+
     /// Undoes all changes, the last one first.
     mutating func undo() {
         for change in changes.reversed() {
-            switch change {
-            case .put(let record, let replaced?):
+            let record = change.record
+            switch change.kind {
+            case .put(let replaced?):
                 tree.put(replaced)
                 leases.updateIndexes(from: record, to: replaced)
-            case .put(let record, nil):
+            case .put(nil):
                 record.withKey { _ = tree.remove($0) }
                 leases.updateIndexes(from: record, to: nil)
-            case .delete(let record), .expire(let record):
+            case .delete, .expire:
                 tree.put(record)
                 leases.updateIndexes(from: nil, to: record)
             }

@@ -13,7 +13,7 @@ extension Store {
         exchangeTrees(with: &changeSet)
         changeSet.delete(range)
         exchangeTrees(with: &changeSet)
-        commit(changeSet, .deleteRange)
+        commit(&changeSet, .deleteRange)
         return .deleted(count: count, revision: revision)
     }
 
@@ -81,7 +81,7 @@ extension Store {
         }
         advance(to: at)
         if let refusal { return finish(.refused, refusal) }
-        commit(changeSet, holds ? .then : .otherwise)
+        commit(&changeSet, holds ? .then : .otherwise)
         return .transacted(
             TransactionReply(
                 succeeded: holds, revision: revision, at: clusterTime, results: results,
@@ -117,8 +117,8 @@ extension Store {
         swap(&changeSet.leases, &leases)
     }
 
-    /// Commits all changes.
-    mutating func commit(_ changeSet: ChangeSet, _ effect: StateHash.EntryEffect) {
+    /// Commits all changes, and removes them from `changeSet`.
+    mutating func commit(_ changeSet: inout ChangeSet, _ effect: StateHash.EntryEffect) {
         effort += changeSet.effort
         stateHash.mix(effect, index: appliedIndex, at: clusterTime)
         stateHash.mix(UInt64(changeSet.changes.count))
@@ -128,26 +128,29 @@ extension Store {
         bytes += changeSet.bytes
         let size = versions.noteSize(of: changeSet)
         let moment = WriteMoment(revision, changeSet.stamp)
-        for change in changeSet.changes {
-            switch change {
-            case .put(let record, let replaced):
+        for index in changeSet.changes.indices {
+            changeSet.changes.prefetch(index + 16)
+            let record = changeSet.changes[index].record
+            switch changeSet.changes[index].kind {
+            case .put(let replaced):
                 stateHash.mix(StateHash.EntryEffect.put.rawValue)
                 stateHash.mix(record)
                 record.setRevisionSize(size)
                 history.append(record, previous: replaced)
                 if let replaced { versions.keep(replaced, replacedBy: record) }
-            case .delete(let record):
+            case .delete:
                 stateHash.mix(StateHash.EntryEffect.delete.rawValue)
                 record.withKey { stateHash.mix($0) }
                 record.withKey { history.append(.delete, key: $0, previous: record, at: moment) }
                 versions.keep(record, .deleted, at: moment, revisionSize: size)
-            case .expire(let record):
+            case .expire:
                 stateHash.mix(StateHash.EntryEffect.expire.rawValue)
                 record.withKey { stateHash.mix($0) }
                 record.withKey { history.append(.expire, key: $0, previous: record, at: moment) }
                 versions.keep(record, .expired, at: moment, revisionSize: size)
             }
         }
+        changeSet.releaseChanges()
     }
 }
 

@@ -100,10 +100,16 @@ extension Store {
         var changeSet = makeChangeSet(now: clusterTime)
         changeSet.reserveCapacity(plan.count)
         exchangeTrees(with: &changeSet)
-        for record in plan.restored { changeSet.restore(record) }
-        for record in plan.deleted { changeSet.delete(record.key) }
+        for index in plan.restored.indices {
+            plan.restored.prefetch(index + 16)
+            changeSet.restore(plan.restored[index])
+        }
+        for index in plan.deleted.indices {
+            plan.deleted.prefetch(index + 16)
+            changeSet.delete(plan.deleted[index].key)
+        }
         exchangeTrees(with: &changeSet)
-        commit(changeSet, .revert)
+        commit(&changeSet, .revert)
         var reply = plan.reply
         reply.revision = revision
         return .reverted(reply)

@@ -1,7 +1,7 @@
 // A record that is no longer current, with the write that replaced or removed it (rule 40).
 
 /// An element of the archive or of a buffer. It uses 32 bytes in addition to its record.
-public struct KeptVersion: Sendable {
+public struct KeptVersion: Sendable, RecordHolder {
     /// Why the record is no longer current. The raw values are stored in snapshots.
     public enum End: UInt8, Sendable {
         case replaced
@@ -115,30 +115,9 @@ extension [KeptVersion] {
         self[start] = self[start].with(mark)
     }
 
-    /// Removes the versions from `start` on.
-    ///
-    /// Releases are atomic, so each one would wait for its own cache miss. The misses of a batch overlap.
-    mutating func removeInBatches(from start: Int) {
-        while count > start {
-            let batch = Swift.max(start, count - 32)..<count
-            for index in batch { prefetch(index) }
-            removeLast(batch.count)
-        }
-    }
-
     /// The result is valid only while the array contains that version.
     @inline(__always)
     func key(at index: Int) -> KeyBytes { unsafe self[index].record.keyBytes }
-
-    /// Prefetches a record, which is usually no longer in the CPU cache.
-    @inline(__always)
-    func prefetch(_ index: Int) {
-        guard index < count else { return }
-        unsafe withUnsafeBufferPointer { versions in
-            guard let first = versions.baseAddress else { return }
-            unsafe prefetchObject(referencedAt: first + index, bytes: 128)
-        }
-    }
 }
 
 extension VersionList {

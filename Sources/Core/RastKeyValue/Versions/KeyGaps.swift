@@ -1,7 +1,7 @@
 // The gaps of the archive, in bounded memory (rule 40).
 
 /// A range of keys in which the states before ``moment`` are unknown for at least one key.
-struct KeyGap: Sendable {
+struct KeyGap: Sendable, RecordHolder {
     /// Records that contain the first and the last key of the range.
     private(set) var first: Record
     private(set) var last: Record
@@ -41,7 +41,7 @@ struct KeyGap: Sendable {
         }
     }
 
-    fileprivate var isOfOneKey: Bool { first.hasKey(of: last) }
+    fileprivate var isOfOneKey: Bool { first.storage === last.storage || first.hasKey(of: last) }
 
     fileprivate var bytes: Int {
         if isConverted { return 0 }
@@ -135,9 +135,13 @@ struct KeyGaps: Sendable {
     }
 
     /// Inserts sorted single-key gaps. Call ``fit(into:sparing:)`` afterwards.
-    mutating func insert(_ new: some Sequence<KeyGap>) {
+    mutating func insert(_ new: consuming [KeyGap]) {
+        if new.isEmpty { return }
         var (merged, older) = ([KeyGap](), all[...])
-        for gap in new {
+        merged.reserveCapacity(all.count + new.count)
+        for index in new.indices {
+            new.prefetch(index + 16)
+            let gap = new[index]
             while let next = older.first, !gap.first.precedes(next.first) {
                 merged.append(older.removeFirst())
             }
@@ -147,7 +151,9 @@ struct KeyGaps: Sendable {
                 merged.append(gap)
             }
         }
-        if !merged.isEmpty { (all, hasChanged) = (merged + older, true) }
+        merged += older
+        (all, hasChanged) = (merged, true)
+        new.removeInBatches(from: 0)
     }
 
     /// Inserts converted gaps. They precede other gaps with the same first key.
@@ -161,10 +167,13 @@ struct KeyGaps: Sendable {
     /// It avoids covering the versions in `archive`.
     mutating func fit(into bytesMax: Int, sparing archive: VersionArchive) {
         guard exchange(&hasChanged, with: false) || bytes > bytesMax else { return }
-        let converted = all.filter(\.isConverted)
-        all.removeAll(where: \.isConverted)
+        let isConverted = all.indices.map { all[$0].isConverted }
+        let converted = all.indices.filter { isConverted[$0] }.map { all[$0] }
+        all.remove(marked: isConverted)
         defer { insert(converted: converted) }
         while joinClosest(toFit: bytesMax, sparing: archive) {}
+        // Release unused capacity, because the gaps may be kept for a long time.
+        if all.count < all.capacity / 2 { all = all.map(\.self) }
         for index in all.indices { all[index].keepOnlyKeys() }
         bytes = all.reduce(0) { $0 + $1.bytes }
     }
@@ -172,14 +181,17 @@ struct KeyGaps: Sendable {
     /// Returns false if no gaps were joined.
     private mutating func joinClosest(toFit bytesMax: Int, sparing archive: VersionArchive) -> Bool {
         var outline = FolderShares()
-        for (index, gap) in all.enumerated() {
+        var sizes: [Int] = []
+        for index in all.indices {
+            all.prefetch(index + 16)
+            sizes.append(all[index].bytes)
             let previous = unsafe index > 0 ? all[index - 1].first.keyBytes : nil
-            unsafe outline.append(gap.first.keyBytes, after: previous, bytes: gap.bytes)
+            unsafe outline.append(all[index].first.keyBytes, after: previous, bytes: sizes[index])
         }
         var isJoined = [Bool](repeating: false, count: all.count)
         for share in outline.exceededShares(of: bytesMax, dividingFrom: max(bytesMax / 1_024, 1 << 10)) {
             let indexes = Array(share.indexes.joined())
-            let bytes = indexes.reduce(0) { $0 + all[$1].bytes }
+            let bytes = indexes.reduce(0) { $0 + sizes[$1] }
             // A joined gap stores both its first and last key, so it can use up to twice as much memory.
             let keptCount = max(1, indexes.count * (bytes - share.excess) / bytes / 2)
             let scores = joinScores(of: indexes, sparing: archive)
@@ -187,12 +199,13 @@ struct KeyGaps: Sendable {
             for (index, joins) in zip(
                 indexes.dropFirst(), Self.highest(indexes.count - keptCount, of: scores))
             {
+                all.prefetch(index + 16)
                 if joins { all[owner].extend(by: all[index]) } else { owner = index }
                 isJoined[index] = joins
             }
         }
         guard isJoined.contains(true) else { return false }
-        all = all.indices.filter { !isJoined[$0] }.map { all[$0] }
+        all.remove(marked: isJoined)
         return true
     }
 
@@ -202,11 +215,17 @@ struct KeyGaps: Sendable {
     /// latest gap: the revert that restores this version would be refused.
     private func joinScores(of indexes: [Int], sparing archive: VersionArchive) -> [Int] {
         let latest = indexes.lazy.map { all[$0].moment.revision }.max() ?? .empty
-        let lastKey = indexes.lazy.map { all[$0].last }.max { $0.precedes($1) }?.key ?? []
-        let covered = archive.indexes(in: KeyRange(start: all[indexes[0]].first.key, end: lastKey + [0]))
+        var furthest = indexes[0]
+        for index in indexes {
+            all.prefetch(index + 16)
+            if all[furthest].last.precedes(all[index].last) { furthest = index }
+        }
+        let keys = KeyRange(start: all[indexes[0]].first.key, end: all[furthest].last.key + [0])
+        let covered = archive.indexes(in: keys)
         var older = covered.filter { archive.versions[$0].moment.revision <= latest }[...]
         var reach = all[indexes[0]].last
         return zip(indexes, indexes.dropFirst()).map { one, next in
+            all.prefetch(next + 16)
             if reach.precedes(all[one].last) { reach = all[one].last }
             let passed = older.prefix { archive.versions[$0].record.precedes(all[next].first) }
             older = older.dropFirst(passed.count)

@@ -42,15 +42,15 @@ struct VersionMerge: Sendable {
         recent.sortByKey()
         var (versions, outline) = lists(with: recent)
         let count = versions.count
-        let displaced = Self.fit(&versions, outline, into: budget)
+        var displaced = Self.fit(&versions, outline, into: budget)
         outline = FolderShares()
         // Release unused capacity, because the archive may be kept for a long time.
         if versions.count < versions.capacity / 2 { versions = versions.map(\.self) }
         var merged = VersionArchive(versions)
         merged.gaps = zip(GapCause.allCases, archive.gaps).map { [merged] cause, old in
             var gaps = old
-            gaps.insert(recent.indices.lazy.filter { recent[$0].leavesGap(cause) }.map { KeyGap(recent[$0]) })
-            if cause == .displaced { gaps.insert(displaced) }
+            gaps.insert(recent.gaps(of: cause))
+            if cause == .displaced { gaps.insert(exchange(&displaced, with: [])) }
             // Of the gaps that traffic causes, only displaced versions can prevent a revert.
             let spared = cause == .displaced ? merged : VersionArchive()
             gaps.fit(into: KeyGaps.bytesMax(beside: budget), sparing: spared)
@@ -133,16 +133,11 @@ struct VersionMerge: Sendable {
         for index in versions.indices where isDropped[index] {
             // A key's later records reveal that it had earlier values, but not that it was once removed.
             if versions[index].end != .replaced || versions[index].isLost {
+                versions.prefetch(index + 16)
                 gaps.append(KeyGap(versions[index]))
             }
         }
-        var keptCount = 0
-        var moved = versions.mutableSpan
-        for index in moved.indices where !isDropped[index] {
-            if keptCount < index { moved.swapAt(keptCount, index) }
-            keptCount += 1
-        }
-        versions.removeInBatches(from: keptCount)
+        versions.remove(marked: isDropped)
         return gaps
     }
 
@@ -181,5 +176,17 @@ struct VersionMerge: Sendable {
             high = min(high, low + (1 << shift - 1))
         }
         return (Revision(low), excess)
+    }
+}
+
+extension [KeptVersion] {
+    /// The gaps with this cause that the versions turn into.
+    fileprivate func gaps(of cause: GapCause) -> [KeyGap] {
+        var gaps: [KeyGap] = []
+        for index in indices where self[index].leavesGap(cause) {
+            prefetch(index + 16)
+            gaps.append(KeyGap(self[index]))
+        }
+        return gaps
     }
 }

@@ -132,10 +132,12 @@ extension Versions {
             lists?.noteSize(of: changeSet)
             return 0
         }
-        return changeSet.changes.count {
+        return changeSet.changes.indices.count { index in
+            changeSet.changes.prefetch(index + 16)
+            let change = changeSet.changes[index]
             // An undo also restores a permanent value whose key gets a TTL.
-            let isRestored = rules.takesBackTTLs && $0.previous?.expiry == KeyExpiry.none
-            return ($0.isBetweenKeptStates || isRestored) && !$0.isRepeat
+            let isRestored = rules.takesBackTTLs && change.previous?.expiry == KeyExpiry.none
+            return (change.isBetweenKeptStates || isRestored) && !change.isRepeat
         }
     }
 

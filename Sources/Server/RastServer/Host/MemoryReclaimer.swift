@@ -10,8 +10,8 @@ internal import RastSystem
 struct MemoryReclaimer {
     private enum ReclaimPhase {
         case idle
-        /// The store has shrunk to this size, and may shrink further.
-        case shrinking(to: Int)
+        /// The store has shrunk to this size at this time, and may shrink further.
+        case shrinking(to: Int, at: UInt64)
         /// A thread releases pages, and then reports the resident bytes.
         case releasing(Locked<Int?>)
         /// The next batch of records is moved once no snapshot or response refers to them.
@@ -24,7 +24,7 @@ struct MemoryReclaimer {
     }
 
     /// The replay of the log may have built and deleted many keys.
-    private var phase = ReclaimPhase.shrinking(to: .max)
+    private var phase = ReclaimPhase.shrinking(to: .max, at: 0)
     private var nextCheck: UInt64 = 0
     /// The largest memory of the store, and of its history, since the last shrinking.
     private var peak = (store: 0, history: 0)
@@ -49,6 +49,8 @@ struct MemoryReclaimer {
     private static let storeMarginBytes = 1 << 20
     private static let historyMarginBytes = 8 << 20
     private static let cacheMarginBytes = 2 << 20
+    /// Deletes take longer to shrink a large store noticeably. Moving its records between them is wasted work.
+    private static let bytesPerSteadySecond = 256 << 20
     /// The resident memory of a node without keys, with its buffers.
     private static let programBytes = 18 << 20
     /// `malloc_trim` takes some milliseconds for this much free resident memory.
@@ -88,13 +90,15 @@ struct MemoryReclaimer {
                 rescueInterval = min(2 * rescueInterval, Self.rescueIntervals.upperBound)
             }
             if hasShrunk { relocations = 0 }
-            phase = .shrinking(to: .max)
+            phase = .shrinking(to: .max, at: now)
         case .releasingCache(let result):
             if result.withLock({ $0 != nil }) { phase = .idle }
-        case .shrinking(let before):
-            guard isShort || store >= before - before / 64 && !service.replica.hasSecondStore else {
+        case .shrinking(let before, let time):
+            let hasShrunk = store < before - before / 64
+            let isSteady = !hasShrunk && now >= time + UInt64(store / Self.bytesPerSteadySecond) * Self.second
+            guard isShort || isSteady && !service.replica.hasSecondStore else {
                 nextCheck = now + Self.second / 2
-                phase = .shrinking(to: store)
+                if hasShrunk { phase = .shrinking(to: store, at: now) }
                 return
             }
             peak = (store, history)

@@ -68,6 +68,16 @@ private final class MessageFilter {
         #expect(messages.due(at: .max - 1).map(\.message) == ["gone"])
     }
 
+    @Test("short stalls do not hide a much longer one")
+    func longStall() {
+        let messages = MessageFilter()
+        let written = [120, 330, 3_400, 150, 16_000, 2_000].filter { (milliseconds: UInt64) in
+            let kind = LimitedMessages.longIterations(ofNanoseconds: milliseconds * 1_000_000)
+            return messages.admits(LogLine(.warning, "busy", kind: kind), at: 0)
+        }
+        #expect(written == [120, 3_400, 16_000])
+    }
+
     @Test(
         "a retry loop writes one line per minute at any level, without naming a kind",
         arguments: Logger.Level.allCases.filter { $0 > .debug })

@@ -38,7 +38,11 @@ public struct LimitedMessages: Hashable, Sendable, CustomStringConvertible {
         LimitedMessages(subject, countMax: burst)
     }
 
-    public static let longIterations = LimitedMessages("long iterations")
+    /// Each order of magnitude has its own limit, so that many short stalls do not hide a long one.
+    public static func longIterations(ofNanoseconds duration: UInt64) -> LimitedMessages {
+        LimitedMessages("long iterations \(String(duration).count)")
+    }
+
     public static let failedHandshakes = LimitedMessages("failed handshakes", countMax: 5)
     public static let refusedPeers = LimitedMessages("refused peers", countMax: 3)
     public static let slowRequests = LimitedMessages("slow requests", countMax: 100)

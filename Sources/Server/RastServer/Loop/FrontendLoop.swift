@@ -79,7 +79,7 @@ struct FrontendLoop: ~Copyable {
         frontend.serveWatchers()
         if frontend.isStopping { reportDrain() }
         if let message = meter.end(with: .watchers, applying: 0) {
-            log.log(.warning, message, limitedAs: .longIterations)
+            log.log(.warning, message, limitedAs: .longIterations(ofNanoseconds: meter.duration))
         }
         frontend.identity.noteIteration(nanoseconds: meter.duration)
     }

@@ -96,7 +96,7 @@ struct Node: ~Copyable {
         registerConnections()
         if core.shutdown.hasBegun { followShutdown(from: phase) }
         if let message = meter.end(with: .watchers, applying: core.service.meters.applying) {
-            log.log(.warning, message, limitedAs: .longIterations)
+            log.log(.warning, message, limitedAs: .longIterations(ofNanoseconds: meter.duration))
         }
         host.meters.loops.observe(nanoseconds: meter.duration)
     }

@@ -43,12 +43,12 @@ extension Raft {
     mutating func beginTransfer(to target: NodeID, into out: inout [RaftOutput]) {
         // The target syncs the last entries, and then its vote.
         let peer = leadership?.peers.first { $0.id == target && isHeard(target) }
-        let diskTime = peer?.appendDelay.delay(at: now)
-        let patience = 4 * min(diskTime?.nanoseconds ?? 0, 2 * settings.electionTimeout.nanoseconds)
+        let diskTime = peer?.appendDelay.delay(at: now).nanoseconds ?? 0
+        let patience = 4 * min(diskTime, 2 * settings.electionTimeout.nanoseconds)
         let deadline = now + settings.electionTimeout + Interval(nanoseconds: patience)
         leadership?.transfer = LeaderState.Transfer(
-            to: target, deadline: deadline, latestDeadline: deadline + (diskTime ?? .milliseconds(0)),
-            matchSince: now)
+            to: target, deadline: deadline,
+            latestDeadline: deadline + Interval(nanoseconds: min(diskTime, patience)), matchSince: now)
         maybeSendTimeoutNow(into: &out)
     }
 
@@ -76,7 +76,7 @@ extension Raft {
     /// behind those entries anyway, and on a narrow link one of them can outlast the whole transfer.
     mutating func extendTransferIfUncommitted() {
         guard let transfer = leadership?.transfer, now >= transfer.deadline, now < transfer.latestDeadline,
-            !transfer.isTimeoutNowSent, commit < log.lastIndex, !mustStepDown
+            !transfer.isTimeoutNowSent, commit < log.lastIndex, isHeard(transfer.to), !mustStepDown
         else { return }
         leadership?.transfer?.deadline = now + settings.electionTimeout
     }

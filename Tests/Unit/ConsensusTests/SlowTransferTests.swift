@@ -39,6 +39,20 @@ struct SlowTransferTests {
         #expect(try wait(tenths: 46))
     }
 
+    @Test("it fails in the usual time once the successor is silent")
+    mutating func silent() throws {
+        try run("cut 3")
+        #expect(try wait(tenths: 46))
+    }
+
+    @Test("it fails within 9 s, however long the successor has taken so far")
+    mutating func capped() throws {
+        try wait(tenths: 600)
+        try run("transfer 1→3")
+        #expect(try !wait(tenths: 80))
+        #expect(try wait(tenths: 11))
+    }
+
     @Test("it fails eventually, although the entry is never committed")
     mutating func bounded() throws {
         #expect(try wait(tenths: 82))

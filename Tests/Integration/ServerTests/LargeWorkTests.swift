@@ -99,7 +99,7 @@ struct LargeWorkTests {
         #expect(try caller.ask("GET", "/status").text.contains("\"watchers\":0,"))
     }
 
-    @Test("long iterations are measured, and the log names their work, at most once a minute")
+    @Test("long iterations are measured, and the log names their work")
     func meter() throws {
         let node = try TestNode(electionTimeout: 5_000)
         let caller = try TestClient(node.port)
@@ -117,7 +117,9 @@ struct LargeWorkTests {
             return node.log.contains(message)
         }
         let lines = node.log.split(separator: "\n").filter { $0.contains(message) }
-        #expect(lines.count == 1 && lines[0].contains(" ms of them with "))
+        #expect(lines.allSatisfy { $0.contains(" ms of them with ") })
+        let digitCounts = lines.map { $0.components(separatedBy: message)[1].prefix(while: \.isNumber).count }
+        #expect(Set(digitCounts).count == lines.count, "one line per minute for each order of magnitude")
         let metrics = try caller.ask("GET", "/metrics").text
         #expect(metrics.contains("\n# TYPE rast_loop_seconds histogram\n"))
         func count(_ bound: String) -> Int? {

@@ -223,8 +223,10 @@ def slow_backup(run: Run) -> None:
 
     node, may_hurry = run.store.entry, threading.Event()
     first = run.cluster.status(node)["raft"]["lastIndex"]
-    # Even a small backup must take minutes. Compression leaves at least three quarters of each random value.
-    rate = min(BACKUP_BYTES_PER_SECOND_MAX, run.store.key_count() * (run.store.usual.value_bytes + 4) // 240)
+    # The backup must outlast the overwrites, so it gets a second per MiB of memory.
+    # Compression leaves at least three quarters of each random value.
+    seconds = max(240, run.cluster.memory // MIB)
+    rate = min(BACKUP_BYTES_PER_SECOND_MAX, run.store.key_count() * (run.store.usual.value_bytes + 4) // seconds)
     backup = SlowBackup(run.cluster, node)
     run.expect(watch)
     run.expect(lambda: backup.finish(rate, may_hurry.is_set))

@@ -1,4 +1,5 @@
 // Frees the records of a tree in the order of their addresses.
+internal import Synchronization
 
 /// Records that only a dying tree has kept alive.
 ///
@@ -50,6 +51,8 @@ extension TreeNode {
         if isLeaf { return }
         for index in 0...count {
             if unsafe isKnownUniquelyReferenced(&children[index]) {
+                // The retains of a thread that has just copied and released this child must be visible.
+                atomicMemoryFence(ordering: .acquiring)
                 unsafe children[index].dismantle(into: &garbage)
             }
             unsafe (children + index).deinitialize(count: 1)

@@ -29,7 +29,7 @@ struct LockCommand: ParsableCommand {
               rast lock daily --hold 10m -- ./job        skip if it ran in the last 10m
 
             EXIT STATUS: COMMAND's status (128 + N if killed by signal N), or 1 --wait timed out, 2 invalid \
-            usage, 3 cluster unreachable or lock lost, 126 or 127 COMMAND could not be run.
+            usage, 3 cluster unreachable or full, or lock lost, 126 or 127 COMMAND could not be run.
             """)
 
     @Argument(help: .value("name", "The lock's name, without the prefix lock/."))

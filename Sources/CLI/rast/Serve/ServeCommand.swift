@@ -70,7 +70,7 @@ struct ServeCommand: ParsableCommand {
     @Option(
         help: .bytes(
             """
-            The memory limit for keys and leases. Default: up to 40% of the available memory, as logged \
+            The memory limit for keys and leases. Default: up to 60% of the available memory, as logged \
             at startup.
             """))
     var maxStoreBytes: ByteCount?

@@ -110,7 +110,8 @@ struct VitalSurvey {
         guard member.alarms.contains(.storeFull) else { return nil }
         return NodeWarning(
             .storeFull, member.id,
-            "The store is full on node \(member.id): it uses \(readable(bytes: member.vitals.storeBytes)).",
+            "The store is full on node \(member.id): it uses \(readable(bytes: member.vitals.storeBytes)). "
+                + "Keys with their own TTL may fill only 7/8 of the limit.",
             storeStep(for: member), command: "rast usage")
     }
 

@@ -49,7 +49,7 @@ struct MemoryReclaimer {
     private static let storeMarginBytes = 1 << 20
     private static let historyMarginBytes = 8 << 20
     private static let cacheMarginBytes = 2 << 20
-    /// Deletes take longer to shrink a large store noticeably. Moving its records between them is wasted work.
+    /// Deletes take longer to shrink a large store noticeably, and a relocation between them is wasted.
     private static let bytesPerSteadySecond = 256 << 20
     /// The resident memory of a node without keys, with its buffers.
     private static let programBytes = 18 << 20

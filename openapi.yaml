@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: rast
-  version: 0.10.0
+  version: 0.11.0
   summary: A small, replicated, strongly consistent key-value store over plain HTTP.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
   description: |
@@ -795,7 +795,7 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/Status' }
               example:
-                node: { id: 1, url: 'http://127.0.0.1:8001', version: 0.10.0, uptimeSeconds: 4021, time: '2027-01-04T09:30:00.000Z', role: leader, condition: whole }
+                node: { id: 1, url: 'http://127.0.0.1:8001', version: 0.11.0, uptimeSeconds: 4021, time: '2027-01-04T09:30:00.000Z', role: leader, condition: whole }
                 cluster: { id: 9f2c41d07ab35e88, leader: { id: 1, url: 'http://127.0.0.1:8001' }, term: 4, nextMemberId: 5, format: { active: 11, supported: 11, heldBackBy: [] } }
                 raft: { commitIndex: 1204, appliedIndex: 1204, firstIndex: 1, lastIndex: 1205, snapshotIndex: 0, lastLeaderContactMs: 0 }
                 store: { revision: 1198, keys: 266, bytes: 48213, leases: 0, watchers: 0, memoryBytes: 78480, maxBytes: 11811160064, full: false, idempotencyBytes: 674, idempotencyMaxBytes: 6207567872 }

@@ -46,7 +46,7 @@ spec:
           restartPolicy: OnFailure
           containers:
             - name: backup
-              image: "rast:0.10.0"
+              image: "rast:0.11.0"
               imagePullPolicy: IfNotPresent
               securityContext:
                 allowPrivilegeEscalation: false

@@ -30,7 +30,7 @@ data:
       terminationGracePeriodSeconds: 1
       containers:
         - name: shell
-          image: "rast:0.10.0"
+          image: "rast:0.11.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -86,7 +86,7 @@ data:
       terminationGracePeriodSeconds: 1
       containers:
         - name: shell
-          image: "rast:0.10.0"
+          image: "rast:0.11.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -61,7 +61,7 @@ spec:
               app.kubernetes.io/name: rast
       containers:
         - name: rast
-          image: "rast:0.10.0"
+          image: "rast:0.11.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -1,4 +1,4 @@
 // The version, which a release sets.
 
 /// The version of this program.
-public let version = "0.10.0"
+public let version = "0.11.0"

@@ -126,6 +126,20 @@ struct ChangeSearchTests {
         #expect(search(model, from: 4, to: 9).unseen.keys.isEmpty)
     }
 
+    @Test("the deletion of a lost version with a TTL does not hide another key's lost deletion")
+    func lostDeletions() {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        model.put(["shop/offer", "shop/pool"], "good")
+        model.put("shop/offer", "t", .ttl(milliseconds: 60_000))
+        model.delete(prefix: "shop/")
+        let deletion = model.store.revision.rawValue
+        // The offer keeps the mark of its deletion, and the pool loses it.
+        for number in 0..<11 { model.put("shop/offer", "\(number)") }
+        for number in 0..<14 { model.put("shop/pool", "\(number)") }
+        let found = search(model, from: deletion - 1, to: deletion)
+        #expect(found.changes.map { [$0.deletedCount, $0.missingCount] } == [[1, 1]])
+    }
+
     @Test("a search without expiring keys lists the write that ends a key's permanence", arguments: [1, 100])
     func endedPermanence(events: Int) {
         var model = Modelled(events: events, budget: 1 << 20)

@@ -38,6 +38,21 @@ private struct PinnedStore {
         }
     }
 
+    mutating func putSmall(count: Int) {
+        for number in 0..<count {
+            let key = Array("small/\(100_000 + number)".utf8)
+            apply {
+                Command.appendPut(
+                    key: key.span, value: key.span, contentType: Span(), precondition: .none, at: .zero,
+                    to: &$0)
+            }
+        }
+    }
+
+    mutating func delete(prefix: String) {
+        apply { Command.appendDelete(range: KeyRange(prefix: Array(prefix.utf8)), at: .zero, to: &$0) }
+    }
+
     mutating func pin(waited: UInt64 = 0) -> StorePin {
         let pin = ledger.pin(store)
         pin.noteBlocked(at: 0)
@@ -70,6 +85,20 @@ private struct PinnedStore {
         #expect(pinned.held() == [8, 0])
         #expect(pin.take()?.isRevoked == false)
         #expect(pinned.held() == [0, 0])
+    }
+
+    @Test("a range delete costs the leaves of its range, and not one leaf per key")
+    func rangeDelete() {
+        var pinned = PinnedStore()
+        pinned.putSmall(count: 20_000)
+        let (pin, before) = (pinned.pin(), pinned.store)
+        pin.holdsPast = true
+        for digit in 1...5 { pinned.delete(prefix: "small/100\(digit)") }
+        let recordBytes = before.memoryBytes - pinned.store.memoryBytes
+        #expect(pinned.store.count == before.count - 500)
+        #expect(pinned.ledger.bytes >= recordBytes + 500 / 31 * Tree.leafBytes)
+        #expect(pinned.ledger.bytes < 500 / 2 * Tree.leafBytes)
+        #expect(!pin.isRevoked)
     }
 
     @Test("records count once, however many copies share them; other copies than the largest are budgeted")

@@ -58,6 +58,8 @@ struct ChangeSet {
     private(set) var changes: [AppliedChange] = []
     /// The difference in the bytes of all keys and values.
     private(set) var bytes = 0
+    /// See ``Store/sameLeafDeleteCount``.
+    private(set) var sameLeafDeleteCount = 0
     /// The size of the response so far.
     private(set) var answerBytes: Int
     private var changesMax = Transaction.changesMax
@@ -222,6 +224,8 @@ struct ChangeSet {
             tree.removePresentKey(of: records[index])
             add(AppliedChange(.delete, records[index]))
         }
+        // Twice the number of emptiest leaves also covers their parents, and the siblings at both ends.
+        sameLeafDeleteCount += max(0, records.count - 2 * (records.count / TreeNode.countMin + 2))
         records.removeInBatches(from: 0)
     }
 

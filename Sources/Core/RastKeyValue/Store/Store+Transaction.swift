@@ -126,6 +126,7 @@ extension Store {
         revision = changeSet.revision
         stateHash.mix(revision.rawValue)
         bytes += changeSet.bytes
+        sameLeafDeleteCount += changeSet.sameLeafDeleteCount
         let size = versions.noteSize(of: changeSet)
         let moment = WriteMoment(revision, changeSet.stamp)
         for index in changeSet.changes.indices {

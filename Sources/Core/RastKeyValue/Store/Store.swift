@@ -23,6 +23,9 @@ public struct Store: Sendable {
     /// The effort of all transactions, range deletes and expiries that this copy has applied, where a put has
     /// the effort 1. It does not belong to the state.
     public internal(set) var effort = 0
+    /// The number of keys that range deletes have removed from a leaf that they had already changed. It is a
+    /// lower bound, and does not belong to the state.
+    public internal(set) var sameLeafDeleteCount = 0
 
     /// Nil until the first token is created. From then on, every write of a client needs one.
     public internal(set) var tokens: TokenSet?

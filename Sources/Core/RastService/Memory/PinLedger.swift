@@ -46,6 +46,7 @@ public struct PinLedger {
     private var copies: [PinnedCopy] = []
     /// The store at the last update.
     private var seen = (revision: Revision.empty, index: UInt64(0), bytes: 0, writtenBytes: 0)
+    private var seenSameLeafDeleteCount = 0
     private var isStoreReplaced = false
 
     /// The memory that responses keep alive.
@@ -133,6 +134,7 @@ public struct PinLedger {
 
     private mutating func see(_ store: borrowing Store) {
         seen = (store.revision, store.appliedIndex, Self.size(of: store), store.history.writtenBytes)
+        seenSameLeafDeleteCount = store.sameLeafDeleteCount
         isStoreReplaced = false
     }
 
@@ -178,11 +180,13 @@ public struct PinLedger {
         }
         let total = releases.reduce(0, +)
         let nodesMax = (1 + store.count / 31) * Tree.leafBytes
+        // A range delete copies each leaf once, and not once per key.
+        let leaves = max(0, events - max(0, store.sameLeafDeleteCount - seenSameLeafDeleteCount))
         var retained = 0
         for index in copies.indices {
             retained += releases[index]
             // Writes of new keys replace no record, but they too copy each node once.
-            let nodes = min(events * Tree.leafBytes, max(0, nodesMax - copies[index].nodeBytes))
+            let nodes = min(leaves * Tree.leafBytes, max(0, nodesMax - copies[index].nodeBytes))
             copies[index].nodeBytes += nodes
             copies[index].released += total + nodes
             copies[index].retained += retained + nodes

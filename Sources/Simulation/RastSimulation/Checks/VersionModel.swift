@@ -180,8 +180,7 @@ struct VersionModel {
             Violation("versions: at revision \(revision), \(key) has the versions \(revisions), \(text)")
         }
         let different = differentChanges(of: key).map(\.revision).filter { $0 <= revision }
-        let isRepeat = all.last?.revision != different.last || repeatsAcrossTTL(all, at: revision)
-        let countMax = Self.versionsMax + (isRepeat ? 1 : 0)
+        let countMax = Self.versionsMax + (all.last?.revision == different.last ? 0 : 1)
         guard listed.count <= countMax, zip(revisions, revisions.dropFirst()).allSatisfy({ $0 > $1 })
         else { throw wrong("which are too many or not newest first") }
         let purge = purges.last { $0.revision < revision && key.hasPrefix($0.prefix) }?.revision ?? .empty
@@ -202,15 +201,6 @@ struct VersionModel {
                 throw wrong("without \(change.revision)")
             }
         }
-    }
-
-    /// Whether the last change restores the permanent value from before a TTL, which format 10 lists as a
-    /// repeat. Logged reverts depend on that list, so the rule is frozen.
-    private func repeatsAcrossTTL(_ changes: [Change], at revision: Revision) -> Bool {
-        guard revision <= ttlRuleSince ?? .largest, let current = changes.last?.record,
-            let earlier = changes.dropLast().last(where: { $0.record?.hasExpiry != true })?.record
-        else { return false }
-        return current.isRepeat(of: earlier)
     }
 
     private func isTrue(_ version: JSONMembers, _ change: Change, previous: Record?) -> Bool {

@@ -198,7 +198,7 @@ class Valkey(Rival):
 
     def node_command(self, node: int) -> list[Word]:
         role = ["--replicaof", "127.0.0.1", str(self.ports[1])] if node > 1 else []
-        # The administration guide recommends 80 to 90%. Overwrites during a rewrite can need twice the memory.
+        # Valkey's administration guide recommends setting maxmemory to 80 to 90% of the available memory.
         limit = ["--maxmemory", str(self.memory_bytes * 4 // 5)] if self.memory_bytes else []
         return [
             self.files[0], "--bind", "127.0.0.1", "--port", str(self.ports[node]), "--dir", self.data(node),

@@ -1,4 +1,4 @@
-// Passes over arrays of records that are no longer in the processor's cache.
+// Array operations that prefetch records which are no longer in the CPU cache.
 
 /// A value whose first stored property is a ``Record``.
 ///

@@ -223,8 +223,8 @@ def slow_backup(run: Run) -> None:
 
     node, may_hurry = run.store.entry, threading.Event()
     first = run.cluster.status(node)["raft"]["lastIndex"]
-    # The backup must outlast the overwrites, so it gets a second per MiB of memory.
-    # Compression leaves at least three quarters of each random value.
+    # The download must still be running when all keys have been overwritten, which takes longer on a larger node.
+    # Its duration therefore scales with the memory limit. Random values compress to at least 75% of their size.
     seconds = max(240, run.cluster.memory // MIB)
     rate = min(BACKUP_BYTES_PER_SECOND_MAX, run.store.key_count() * (run.store.usual.value_bytes + 4) // seconds)
     backup = SlowBackup(run.cluster, node)

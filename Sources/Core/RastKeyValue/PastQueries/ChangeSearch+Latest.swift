@@ -111,7 +111,7 @@ extension ChangeSearch {
         if record.version == 1 { return true }
         let entries = record.withKey { view.list(of: $0) }.entries
         guard let previous = entries.last(where: { $0.revision < record.revision }) else { return false }
-        // A lost version may have had a TTL, and then not even its deletion counts.
+        // The size excludes changes of keys with a TTL, and a lost previous version may have had one.
         return previous.mark == nil && !record.repeats(previous)
     }
 }

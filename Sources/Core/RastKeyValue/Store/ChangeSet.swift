@@ -224,7 +224,8 @@ struct ChangeSet {
             tree.removePresentKey(of: records[index])
             add(AppliedChange(.delete, records[index]))
         }
-        // Twice the number of emptiest leaves also covers their parents, and the siblings at both ends.
+        // The range spans at most `count / countMin + 2` leaves. Doubling that allows for their parents and
+        // siblings, which may be copied too.
         sameLeafDeleteCount += max(0, records.count - 2 * (records.count / TreeNode.countMin + 2))
         records.removeInBatches(from: 0)
     }

@@ -1,7 +1,7 @@
 // Frees the records of a tree in the order of their addresses.
 internal import Synchronization
 
-/// Records that only a dying tree has kept alive.
+/// Collects the records that are freed together with a tree, and frees them in sorted batches.
 ///
 /// After a mass delete, a snapshot's copy of the store can be the last owner of millions of records. In the
 /// order of their keys they are scattered over the heap, so each `free` enlarges a different free range.
@@ -13,7 +13,7 @@ struct RecordGarbage {
     private var addresses: [UInt] = []
     private let batchCount: Int
 
-    /// A limited number of batches bounds both the extra memory, and how often a range is enlarged.
+    /// Larger batches need more temporary memory, and smaller ones enlarge each free range more often.
     init(recordCount: Int) { batchCount = max(recordCount / 16, 4_096) }
 
     /// Takes the record out of its slot, which is uninitialized afterwards.
@@ -42,8 +42,8 @@ struct RecordGarbage {
 }
 
 extension TreeNode {
-    /// Gives up the records and children of a node that is about to be freed, and likewise those of the
-    /// descendants that no other tree shares.
+    /// Releases the records and children of a node that is about to be freed. Descendants that no other tree
+    /// shares are dismantled recursively, so that their records are sorted in the same batches.
     func dismantle(into garbage: inout RecordGarbage) {
         unsafe headerPointer.pointee.isDismantled = true
         prefetchRecords(0..<count, bytes: 1)

@@ -9,7 +9,7 @@ struct TreeNodeHeader {
     /// Invariant: at most the common prefix of the first and the last key.
     var prefixCount: Int
     let isLeaf: Bool
-    /// Whether it has given up its records and children, just before it is freed.
+    /// Whether the node's records and children have already been released, so that `deinit` must skip them.
     var isDismantled = false
     var revisions = RevisionBounds()
     var size = SubtreeSize()

@@ -49,7 +49,8 @@ struct MemoryReclaimer {
     private static let storeMarginBytes = 1 << 20
     private static let historyMarginBytes = 8 << 20
     private static let cacheMarginBytes = 2 << 20
-    /// Deletes take longer to shrink a large store noticeably, and a relocation between them is wasted.
+    /// The store must stop shrinking for one second per this many bytes before memory is reclaimed.
+    /// Otherwise a series of deletes in a large store would trigger relocations of keys that it then deletes.
     private static let bytesPerSteadySecond = 256 << 20
     /// The resident memory of a node without keys, with its buffers.
     private static let programBytes = 18 << 20

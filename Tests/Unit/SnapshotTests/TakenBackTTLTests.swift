@@ -48,6 +48,18 @@ struct TakenBackTTLTests {
         #expect(try results(model(events: events, format: 10, "on", Self.hour)) == [false, false, false])
     }
 
+    @Test("a value that is restored after a TTL counts among the 10 listed versions", arguments: [10, 11])
+    func listed(format: Int) {
+        var model = Modelled(events: 1, budget: 1 << 20, format: format)
+        for number in 1...12 { model.put("flags/a", "\(number)") }
+        model.put("flags/a", "on", Self.hour)
+        model.put("flags/a", "12")
+        for value in ["1", "2"] { model.put("other", value) }
+        let values = model.values(of: "flags/a")
+        #expect(values.count == 10)
+        #expect(values.prefix(3) == ["12", "12", "11"])
+    }
+
     @Test("a leased key is skipped until its lease has ended", arguments: [1, 100])
     func leased(events: Int) throws {
         var model = model(events: events, "on", .lease(7))

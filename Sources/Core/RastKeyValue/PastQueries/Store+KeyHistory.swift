@@ -5,10 +5,17 @@ extension Store {
     ///
     /// A write that has repeated a value is listed only while it is current, and does not count among the 10.
     public func lastVersions(of key: [UInt8]) -> [(kind: Event.Kind, record: Record)] {
-        knownVersions(of: key, countMax: VersionList.countMax)
+        let known = knownVersions(of: key, countMax: VersionList.countMax)
+        guard known.count > VersionList.countMax,
+            versions.list(of: key).entries.hasExpiry(between: known[1].record, and: known[0].record)
+        else { return known }
+        return known.dropLast()
     }
 
     /// The same with another limit. Only the events have more than 10 versions.
+    ///
+    /// Before format 11, a value that is restored after a TTL counts as a repeat here. Logged reverts
+    /// depend on that.
     public func knownVersions(of key: [UInt8], countMax: Int) -> [(kind: Event.Kind, record: Record)] {
         let kept = versions.list(of: key).entries
         var found = (kept + [record(key.span)].compactMap { $0 })
@@ -30,14 +37,18 @@ extension Store {
         func isRepeat(_ index: Int) -> Bool {
             guard rules.keepsSortedRuns, index + 1 < all.count else { return false }
             let (record, earlier) = (all[index].record, all[index + 1].record)
-            // Only a mark may be left of a version with a TTL or lease between the two.
-            let removesExpiry = kept.contains {
-                $0.mark == .expiring && $0.revision > earlier.revision && $0.revision < record.revision
-            }
+            let removesExpiry = kept.hasExpiry(between: earlier, and: record)
             return record.repeats(earlier) && !(removesExpiry && rules.takesBackTTLs)
         }
         let different = all.indices.lazy.filter { !isRepeat($0) }.prefix(countMax)
         return (isRepeat(0) ? [all[0]] : []) + different.map { all[$0] }
+    }
+}
+
+extension [Record] {
+    /// Whether these kept versions have a mark for one with a TTL or lease between two records.
+    fileprivate func hasExpiry(between earlier: Record, and later: Record) -> Bool {
+        contains { $0.mark == .expiring && $0.revision > earlier.revision && $0.revision < later.revision }
     }
 }
 

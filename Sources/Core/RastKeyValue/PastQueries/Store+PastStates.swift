@@ -107,15 +107,17 @@ extension Store {
         range.isOneKey && (changed.first.map { !$0.past.isAbsent } ?? (tree.count(in: range) == 1))
     }
 
-    /// The version of one key that ``lastVersions(of:)`` has with this revision. It is known even where the
+    /// The version of one key that its history lists with this revision. It is known even where the
     /// states around it are not, as before a restore.
     private func listedVersion(
         of range: KeyRange, at past: Revision, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> [ChangedKey] {
         guard rules.keepsVersionsPerFolder, range.isOneKey else { throw .compacted }
         try budget.spend(history.count)
-        guard let (kind, record) = lastVersions(of: range.start).first(where: { $0.record.revision == past })
-        else { throw .compacted }
+        let known = knownVersions(of: range.start, countMax: VersionList.countMax)
+        guard let (kind, record) = known.first(where: { $0.record.revision == past }) else {
+            throw .compacted
+        }
         return [ChangedKey(name: record, past: kind == .put ? .record(record) : .absent)]
     }
 

@@ -42,7 +42,7 @@ extension Service {
 
     private var detectedWarnings: [NodeWarning] {
         let lost = [lostFilesWarning].compactMap { $0 }
-        let memory = [memoryWarning].compactMap { $0 }
+        let memory = [memoryWarning, slowEncoderWarning].compactMap { $0 }
         if isBrieflyUnhealthy { return lost + memory + replica.clusterWarnings }
         var own = lost + replica.ownWarnings
         let isExplained = own.contains {

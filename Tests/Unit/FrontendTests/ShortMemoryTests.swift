@@ -140,6 +140,45 @@ struct ShortMemoryTests {
         #expect(reader.pipe.hasNodeEnded)
     }
 
+    /// Overwrites all keys during a backup whose chunks each take this long, and collects the warnings.
+    private func stuckWarnings(withChunksOf milliseconds: UInt64) throws -> Set<String> {
+        var seen: Set<String> = []
+        for number in 0..<Self.keyCount {
+            writer.send("PUT /kv/k\(number)", Self.value("b"))
+            for _ in 0..<100 where isWaiting {
+                node.wait(for: .milliseconds(milliseconds))
+                seen.formUnion(stuckWarnings)
+                _ = node.spooledBackups.last?.spoolNext { file }
+                node.settle()
+            }
+            try #require(try writer.response() != nil)
+        }
+        return seen
+    }
+
+    private var stuckWarnings: [String] {
+        node.service.warnings.filter { $0.code == .memberStuck }.map(\.fact)
+    }
+
+    @Test("a leader warns while its writes wait for a slow backup")
+    func slowBackup() throws {
+        let reader = beginBackup()
+        let fact = "Leader 1 is short of memory, so writes wait for its snapshot or backup."
+        #expect(try stuckWarnings(withChunksOf: 1_000) == [fact])
+        node.wait(for: .milliseconds(1_500))
+        #expect(stuckWarnings.isEmpty, "no write waits any more")
+        reader.pipe.capacity = .max
+        #expect(try reader.response()?.status == 200)
+    }
+
+    @Test("a backup that delays writes for less than 5 s causes no warning")
+    func fastBackup() throws {
+        let (reader, began) = (beginBackup(), node.service.replica.time)
+        #expect(try stuckWarnings(withChunksOf: 100).isEmpty)
+        #expect(node.service.replica.time - began > .milliseconds(1_500))
+        withExtendedLifetime(reader) {}
+    }
+
     @Test("a lease does not expire while its keepalive waits behind entries that wait for memory")
     func keepalive() throws {
         try writer.ask("POST /leases", #"{"ttl":"4s","id":"7"}"#)

@@ -23,6 +23,8 @@ public struct MemorySettings: Hashable, Sendable {
 struct CopyRecord {
     fileprivate var encodings: [EncodingPace] = []
     fileprivate var reviewedAt = Instant(nanoseconds: 0)
+    /// When an entry or a queued write last waited for a hurried encoder.
+    fileprivate var waitedAt: Instant?
     /// The received snapshot is loaded as soon as no encoder holds the released store.
     fileprivate var isLoadDue = false
 
@@ -33,6 +35,8 @@ struct CopyRecord {
     static let pollInterval = Interval.milliseconds(2)
     /// A longer gap between two reviews was a pause of the whole process, and not of an encoder.
     fileprivate static let reviewGapMax = Interval.milliseconds(100)
+    /// Waits with shorter gaps between them count as one delay.
+    fileprivate static let waitGapMax = Interval.milliseconds(1_000)
     /// Fewer bytes in flight would leave disks and links idle.
     fileprivate static let inFlightBytesMin = Replica.Options.defaultUnsyncedBytesMax
     /// A row of a snapshot takes at most this many times its length in memory.
@@ -58,6 +62,19 @@ extension Service {
             return replica.progress.memoryLeft - inFlight
         }
         return inFlight == 0 ? .max : max(copyRoomBytes / 2, CopyRecord.inFlightBytesMin) - inFlight
+    }
+
+    /// A slow encoder makes its leader delay the writes of the whole cluster. A follower with a slow encoder
+    /// lags instead, which its leader reports.
+    var slowEncoderWarning: NodeWarning? {
+        guard replica.raft.role == .leader, copies.isHurried, let waitedAt = copies.waitedAt,
+            now - waitedAt <= CopyRecord.waitGapMax
+        else { return nil }
+        let fact = "Leader \(node) is short of memory, so writes wait for its snapshot or backup."
+        let transfer =
+            replica.raft.membership.voters.count > 1
+            ? " If only its disk is slow, transfer leadership with `rast transfer-leader`." : ""
+        return NodeWarning(.memberStuck, node, fact, "Check its disk, or add memory." + transfer).onceLasting
     }
 
     // Holders ---------------------------------------------------------------------------------------------
@@ -121,6 +138,7 @@ extension Service {
         let isWaiting = replica.waitsForMemory || queue.waitsForMemory || copies.isLoadDue
         let waited =
             isWaiting ? min(now - copies.reviewedAt, CopyRecord.reviewGapMax) : Interval(nanoseconds: 0)
+        if isWaiting, copies.isHurried { copies.waitedAt = now }
         let syncTime = Interval(nanoseconds: (replica.syncMicroseconds(of: node) ?? 0) * 1_000)
         for var encoding in exchange(&copies.encodings, with: []) {
             if encoding.reviewFile(at: now) { pins.setPaced(encoding.retryAt == nil, encoding.pin) }

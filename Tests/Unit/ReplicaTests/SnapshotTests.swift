@@ -600,6 +600,19 @@ struct SnapshotTests {
         member.endIteration()
         #expect(member.takeEffects().failure(of: 77) == .timedOut(.unknown))
     }
+
+    @Test("a request for a snapshot is refused until a received snapshot is durable")
+    func requestedWhileInstalling() throws {
+        var member = Member(2, of: [1, 2, 3])
+        elect(&member)
+        let id = overtake(&member)
+        member.replica.opened(opened(bytes: 10, last: id))
+        member.replica.takeSnapshot(for: Ticket(78))
+        member.endIteration()
+        let effects = member.takeEffects()
+        #expect(effects.failure(of: 78) == .noLeader(.behind))
+        #expect(!effects.contains { if case .takeSnapshot = $0 { true } else { false } })
+    }
 }
 
 extension [Effect] {

@@ -182,6 +182,9 @@ extension Replica {
     public mutating func takeSnapshot(for ticket: Ticket) {
         if nextSnapshot.inProgress != nil {
             nextSnapshot.inProgress?.tickets.append(ticket)
+        } else if case .installing = incomingSnapshot?.phase {
+            // A snapshot of the same entry would replace the received file, which then counts as corrupted.
+            effects.append(.failed(ticket, .noLeader(.behind)))
         } else if snapshotDue != nil {
             takeSnapshot()
             nextSnapshot.inProgress?.tickets.append(ticket)

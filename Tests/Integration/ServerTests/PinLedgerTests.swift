@@ -38,13 +38,13 @@ private struct PinnedStore {
         }
     }
 
-    mutating func putSmall(count: Int) {
+    mutating func putSmall(count: Int, lifetime: Lifetime = .unbounded) {
         for number in 0..<count {
             let key = Array("small/\(100_000 + number)".utf8)
             apply {
                 Command.appendPut(
-                    key: key.span, value: key.span, contentType: Span(), precondition: .none, at: .zero,
-                    to: &$0)
+                    key: key.span, value: key.span, contentType: Span(), precondition: .none,
+                    lifetime: lifetime, at: .zero, to: &$0)
             }
         }
     }
@@ -99,6 +99,18 @@ private struct PinnedStore {
         #expect(pinned.ledger.bytes >= recordBytes + 500 / 31 * Tree.leafBytes)
         #expect(pinned.ledger.bytes < 500 / 2 * Tree.leafBytes)
         #expect(!pin.isRevoked)
+    }
+
+    @Test(
+        "a range delete costs one leaf per key with a TTL, because the index of deadlines has another order")
+    func rangeDeleteWithTTLs() {
+        var pinned = PinnedStore()
+        pinned.putSmall(count: 20_000, lifetime: .ttl(milliseconds: 60_000))
+        let pin = pinned.pin()
+        pin.holdsPast = true
+        pinned.delete(prefix: "small/1001")
+        #expect(pinned.store.count == 19_900 + PinnedStore().store.count)
+        #expect(pinned.ledger.bytes >= 100 * Tree.leafBytes)
     }
 
     @Test("records count once, however many copies share them; other copies than the largest are budgeted")

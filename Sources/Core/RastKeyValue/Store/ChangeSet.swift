@@ -225,8 +225,9 @@ struct ChangeSet {
             add(AppliedChange(.delete, records[index]))
         }
         // The range spans at most `count / countMin + 2` leaves. Doubling that allows for their parents and
-        // siblings, which may be copied too.
-        sameLeafDeleteCount += max(0, records.count - 2 * (records.count / TreeNode.countMin + 2))
+        // siblings, which may be copied too. A key with a TTL or lease also changes any leaf of an index.
+        let leavesMax = 2 * (records.count / TreeNode.countMin + 2)
+        sameLeafDeleteCount += max(0, records.count { $0.expiry == .none } - leavesMax)
         records.removeInBatches(from: 0)
     }
 

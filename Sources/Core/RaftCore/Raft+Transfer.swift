@@ -73,7 +73,7 @@ extension Raft {
     }
 
     /// Gives the target more time while the leader's last entries are not committed. A new write would wait
-    /// behind those entries anyway, and on a narrow link one of them can outlast the whole transfer.
+    /// behind those entries anyway, and on a slow link one of them can take longer than the whole transfer.
     mutating func extendTransferIfUncommitted() {
         guard let transfer = leadership?.transfer, now >= transfer.deadline, now < transfer.latestDeadline,
             !transfer.isTimeoutNowSent, commit < log.lastIndex, isHeard(transfer.to), !mustStepDown

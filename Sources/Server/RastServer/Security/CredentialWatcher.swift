@@ -11,7 +11,7 @@ internal import Synchronization
 ///
 /// It polls the files, because inotify(7) misses changes on network file systems and behind symbolic links.
 final class CredentialWatcher: Sendable {
-    private let credentials: Mutex<NodeCredentials>
+    private let credentials: Locked<NodeCredentials>
     /// The number of changes.
     private let version = Atomic(0)
     private let hangUps = Mailbox<Bool>(capacity: 1)
@@ -42,7 +42,7 @@ final class CredentialWatcher: Sendable {
             return paths.isEmpty
                 ? nil : WatchedFiles(group: group, paths: paths, lastRead: versions, lastSeen: versions)
         }
-        credentials = Mutex(try NodeCredentials(configuration))
+        credentials = Locked(try NodeCredentials(configuration))
         self.configuration = configuration
         self.log = log
         if !watched.isEmpty { try Thread(named: "credentials") { [self] in watch(watched) }.detach() }

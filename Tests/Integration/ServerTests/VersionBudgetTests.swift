@@ -26,7 +26,11 @@ struct VersionBudgetTests {
         #expect(2 * copy + rest < Int(megabytes << 20))
     }
 
-    @Test("a start and --check refuse a larger one, and name a value that --check accepts")
+    @Test(
+        "a start and --check refuse a larger one, and name a value that --check accepts",
+        .enabled(
+            if: ProcessInfo.processInfo.environment["RAST_SANITIZER"] == nil,
+            "a sanitizer cannot start with a limit on its address space"))
     func refused() throws {
         try withCluster(of: 1) { cluster in
             func serve(_ options: String...) throws -> ProgramRun {

@@ -15,7 +15,9 @@ extension LogRecovery {
         var offset = offset
         var end = offset
         var seen = sequence
-        var commit = recordedCommit
+        // A journal records no commit index beyond its entries. Such an index proves nothing, and the next
+        // start may no longer have its segment.
+        var commit = min(recordedCommit, last.index)
         // The highest index that the gap can contain; nil if that is not known.
         var reach: LogIndex? = last.index
         while offset < reader.end, seen < limit ?? .max {

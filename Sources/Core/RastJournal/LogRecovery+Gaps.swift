@@ -15,9 +15,10 @@ extension LogRecovery {
         var offset = offset
         var end = offset
         var seen = sequence
-        // A journal records no commit index beyond its entries. Such an index proves nothing, and the next
-        // start may no longer have its segment.
-        var commit = min(recordedCommit, last.index)
+        var commit = recordedCommit
+        // An earlier commit index beyond the log must not justify a continuation, because the next start may
+        // no longer have its segment.
+        var lastingCommit = min(recordedCommit, last.index)
         // The highest index that the gap can contain; nil if that is not known.
         var reach: LogIndex? = last.index
         while offset < reader.end, seen < limit ?? .max {
@@ -41,9 +42,10 @@ extension LogRecovery {
                 reach = nil
             }
             commit = max(commit, batch.head.commit)
+            lastingCommit = max(lastingCommit, batch.head.commit)
             if !batch.entries.isEmpty {
                 guard let first = try? EntryLine.read(reader.bytes.span, at: batch.entries.lowerBound),
-                    continueLog(with: first.id, commit: commit)
+                    continueLog(with: first.id, commit: lastingCommit)
                 else { return nil }
                 durable = max(durable, batch.head.sequence - 1)
                 sequence = batch.head.sequence - 1

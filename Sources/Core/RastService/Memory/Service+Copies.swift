@@ -35,7 +35,7 @@ struct CopyRecord {
     static let pollInterval = Interval.milliseconds(2)
     /// A longer gap between two reviews was a pause of the whole process, and not of an encoder.
     fileprivate static let reviewGapMax = Interval.milliseconds(100)
-    /// Waits with shorter gaps between them count as one delay.
+    /// While an encoder is hurried, waits with shorter gaps between them count as one delay.
     fileprivate static let waitGapMax = Interval.milliseconds(1_000)
     /// Fewer bytes in flight would leave disks and links idle.
     fileprivate static let inFlightBytesMin = Replica.Options.defaultUnsyncedBytesMax

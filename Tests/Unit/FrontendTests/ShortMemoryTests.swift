@@ -141,7 +141,7 @@ struct ShortMemoryTests {
     }
 
     /// Overwrites all keys during a backup whose chunks each take this long, and collects the warnings.
-    private func stuckWarnings(withChunksOf milliseconds: UInt64) throws -> Set<String> {
+    private func stuckWarnings(withChunksOf milliseconds: UInt64, pause: UInt64 = 0) throws -> Set<String> {
         var seen: Set<String> = []
         for number in 0..<Self.keyCount {
             writer.send("PUT /kv/k\(number)", Self.value("b"))
@@ -152,6 +152,7 @@ struct ShortMemoryTests {
                 node.settle()
             }
             try #require(try writer.response() != nil)
+            if pause > 0 { node.wait(for: .milliseconds(pause)) }
         }
         return seen
     }
@@ -165,10 +166,17 @@ struct ShortMemoryTests {
         let reader = beginBackup()
         let fact = "Leader 1 is short of memory, so writes wait for its snapshot or backup."
         #expect(try stuckWarnings(withChunksOf: 1_000) == [fact])
-        node.wait(for: .milliseconds(1_500))
+        node.wait(for: .milliseconds(node.service.replica.settings.lagMax.milliseconds + 500))
         #expect(stuckWarnings.isEmpty, "no write waits any more")
         reader.pipe.capacity = .max
         #expect(try reader.response()?.status == 200)
+    }
+
+    @Test("it also warns if the waits are as far apart as a commit with two syncs of 600 ms")
+    func slowBackupAndCommits() throws {
+        let reader = beginBackup()
+        #expect(try stuckWarnings(withChunksOf: 1_000, pause: 1_300).count == 1)
+        withExtendedLifetime(reader) {}
     }
 
     @Test("a backup that delays writes for less than 5 s causes no warning")
@@ -176,6 +184,27 @@ struct ShortMemoryTests {
         let (reader, began) = (beginBackup(), node.service.replica.time)
         #expect(try stuckWarnings(withChunksOf: 100).isEmpty)
         #expect(node.service.replica.time - began > .milliseconds(1_500))
+        withExtendedLifetime(reader) {}
+    }
+
+    @Test("nor do waits of 2.5 s, if the backup then continues without them")
+    func shortWaits() throws {
+        let reader = beginBackup()
+        for number in 0..<Self.keyCount where !isWaiting {
+            _ = try writer.response()
+            writer.send("PUT /kv/k\(number)", Self.value("b"))
+        }
+        node.wait(for: .milliseconds(2_500))
+        try #require(isWaiting)
+        for _ in 0..<100 where isWaiting {
+            _ = node.spooledBackups.last?.spoolNext { file }
+            node.settle()
+        }
+        try #require(!node.service.pins.isEmpty, "the backup continues")
+        for _ in 0..<40 {
+            node.wait(for: .milliseconds(100))
+            #expect(stuckWarnings.isEmpty)
+        }
         withExtendedLifetime(reader) {}
     }
 

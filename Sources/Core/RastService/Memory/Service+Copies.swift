@@ -23,8 +23,8 @@ public struct MemorySettings: Hashable, Sendable {
 struct CopyRecord {
     fileprivate var encodings: [EncodingPace] = []
     fileprivate var reviewedAt = Instant(nanoseconds: 0)
-    /// When an entry or a queued write last waited for a hurried encoder.
-    fileprivate var waitedAt: Instant?
+    /// The first and the last time in a series of waits of entries or queued writes for hurried encoders.
+    fileprivate var waits: (first: Instant, last: Instant)?
     /// The received snapshot is loaded as soon as no encoder holds the released store.
     fileprivate var isLoadDue = false
 
@@ -35,8 +35,6 @@ struct CopyRecord {
     static let pollInterval = Interval.milliseconds(2)
     /// A longer gap between two reviews was a pause of the whole process, and not of an encoder.
     fileprivate static let reviewGapMax = Interval.milliseconds(100)
-    /// While an encoder is hurried, waits with shorter gaps between them count as one delay.
-    fileprivate static let waitGapMax = Interval.milliseconds(1_000)
     /// Fewer bytes in flight would leave disks and links idle.
     fileprivate static let inFlightBytesMin = Replica.Options.defaultUnsyncedBytesMax
     /// A row of a snapshot takes at most this many times its length in memory.
@@ -67,14 +65,14 @@ extension Service {
     /// A slow encoder makes its leader delay the writes of the whole cluster. A follower with a slow encoder
     /// lags instead, which its leader reports.
     var slowEncoderWarning: NodeWarning? {
-        guard replica.raft.role == .leader, copies.isHurried, let waitedAt = copies.waitedAt,
-            now - waitedAt <= CopyRecord.waitGapMax
+        guard replica.raft.role == .leader, let waits = copies.waits,
+            waits.last - waits.first >= ReplicaTimes.lastingWarning
         else { return nil }
         let fact = "Leader \(node) is short of memory, so writes wait for its snapshot or backup."
         let transfer =
             replica.raft.membership.voters.count > 1
             ? " If only its disk is slow, transfer leadership with `rast transfer-leader`." : ""
-        return NodeWarning(.memberStuck, node, fact, "Check its disk, or add memory." + transfer).onceLasting
+        return NodeWarning(.memberStuck, node, fact, "Check its disk, or add memory." + transfer)
     }
 
     // Holders ---------------------------------------------------------------------------------------------
@@ -138,7 +136,6 @@ extension Service {
         let isWaiting = replica.waitsForMemory || queue.waitsForMemory || copies.isLoadDue
         let waited =
             isWaiting ? min(now - copies.reviewedAt, CopyRecord.reviewGapMax) : Interval(nanoseconds: 0)
-        if isWaiting, copies.isHurried { copies.waitedAt = now }
         let syncTime = Interval(nanoseconds: (replica.syncMicroseconds(of: node) ?? 0) * 1_000)
         for var encoding in exchange(&copies.encodings, with: []) {
             if encoding.reviewFile(at: now) { pins.setPaced(encoding.retryAt == nil, encoding.pin) }
@@ -151,6 +148,11 @@ extension Service {
             // A backup keeps its pin while its client reads from the file.
             pins.remove(encoding.pin)
         }
+        // A writer does not wait for memory while its write commits. A commit that takes longer than `lagMax`
+        // has its own warning.
+        if let waits = copies.waits, now - waits.last > replica.settings.lagMax { copies.waits = nil }
+        if isWaiting { copies.waits = (copies.waits?.first ?? now, now) }
+        if !copies.isHurried { copies.waits = nil }
     }
 
     private mutating func giveUp(_ encoding: EncodingPace) {

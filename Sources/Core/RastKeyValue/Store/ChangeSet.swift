@@ -225,7 +225,8 @@ struct ChangeSet {
             add(AppliedChange(.delete, records[index]))
         }
         // The range spans at most `count / countMin + 2` leaves. Doubling that allows for their parents and
-        // siblings, which may be copied too. A key with a TTL or lease also changes any leaf of an index.
+        // siblings, which may be copied too. Keys with a TTL or lease get no such discount, because each is
+        // also in an index with another order, where it may have a leaf to itself.
         let leavesMax = 2 * (records.count / TreeNode.countMin + 2)
         sameLeafDeleteCount += max(0, records.count { $0.expiry == .none } - leavesMax)
         records.removeInBatches(from: 0)

@@ -71,6 +71,10 @@ extension FaultInjector {
             node.condition = .drawn(from: &world.random)
             hasFaultyLinks = degradeLinks(of: node)
         }
+        // Slow reads also slow snapshots. That matters most if memory is short, so the draw leans that way.
+        if processes.hasShortMemory, node.condition.readTime == 0, world.random.happens(500_000) {
+            node.condition.readTime = world.random.draw(50...2_500) * millisecond
+        }
         world.line(node, "fails for good, and \(node.condition)")
         traceLinks()
         node.syncTime = node.condition.syncTime

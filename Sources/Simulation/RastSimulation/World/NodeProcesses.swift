@@ -13,6 +13,8 @@ struct ProcessInput {
 /// ``SimulatedCluster`` runs the processes, and outlives its parts.
 protocol NodeProcesses: AnyObject {
     var world: SimulatedWorld { get }
+    /// Whether writes may have to wait for the memory of snapshots and backups.
+    var hasShortMemory: Bool { get }
 
     /// Starts a process with the machine's flags, unless one runs.
     func restart(_ node: Machine) throws(Violation)

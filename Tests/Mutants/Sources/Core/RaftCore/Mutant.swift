@@ -251,6 +251,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case storeKeptDuringLoad
     /// Entries wait for a snapshot as long as its disk hangs (rule 51).
     case stalledEncoderKept
+    /// A leader does not report that writes keep waiting for its snapshot or backup (rule 51).
+    case slowEncoderUnreported
     /// A relocation moves all records in one batch (rule 51).
     case relocationUnbounded
     /// A relocation does not wait for the copies that keep its old records alive (rule 51).

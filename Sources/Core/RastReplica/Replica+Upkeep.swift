@@ -37,12 +37,11 @@ struct StoreUpkeep: Sendable {
         if relocation?.original == nil { relocation = nil }
     }
 
-    mutating func relocate(_ store: inout Store, hasSecondStore: Bool) {
+    mutating func relocate(_ store: inout Store, endsBatch: Bool) {
         guard var progress = relocation.take() else { return }
         for _ in 0..<Self.relocationSteps {
             let bytesLeft = (batchBytesMax ?? 0) - progress.heldBytes(beside: store)
-            // A snapshot would keep the old records, and a received one replaces them.
-            guard bytesLeft > 0, !hasSecondStore, !isRelocationComplete else {
+            guard bytesLeft > 0, !endsBatch, !isRelocationComplete else {
                 batchBytesMax = nil
                 break
             }
@@ -64,9 +63,16 @@ extension Replica {
         upkeep.isRelocating && upkeep.relocation?.isInVersions == true ? nil : store.takeMerge()
     }
 
-    /// Whether a snapshot holds a second copy of the store, or soon will.
+    /// Whether a snapshot is being written, received or used for a repair.
     public var hasSecondStore: Bool {
         nextSnapshot.inProgress != nil || incomingSnapshot != nil || verifier.repair != nil
+    }
+
+    /// Whether a relocation would be in vain: a snapshot keeps the old records until it is encoded, and a
+    /// received one replaces them.
+    public var blocksRelocation: Bool {
+        nextSnapshot.inProgress != nil && !progress.isSnapshotEncoded || incomingSnapshot != nil
+            || verifier.repair != nil
     }
 
     /// Drops the cached entries that are durable and applied. Peers get them from the disk.

@@ -161,7 +161,7 @@ public struct Replica: Sendable {
             }
         }
         if case .checking = identity.state { updateIdentity() }
-        if upkeep.isRelocating { upkeep.relocate(&store, hasSecondStore: hasSecondStore) }
+        if upkeep.isRelocating { upkeep.relocate(&store, endsBatch: blocksRelocation) }
         upkeep.indexHistory(of: &store, applied: applied, at: self.now)
         let isCheckDue = self.now >= nextExpiry
         if isRunning {

@@ -7,6 +7,7 @@ public import RastJournal
 public import RastLoop
 public import RastReplica
 public import RastService
+public import RastSnapshot
 internal import RastWire
 
 /// A frontend and a service whose disk completes each operation at once, and keeps nothing.
@@ -18,6 +19,8 @@ public final class LocalNode {
     public var forwardedRequests: [ForwardedRequest] = []
     /// The backups whose chunks the owner is to write to a file.
     public var spooledBackups: [BackupStream] = []
+    /// The snapshots that the node has begun. Nothing writes them.
+    public private(set) var snapshotWriters: [SnapshotWriter] = []
     private let hasCallers: Bool
     private var peerResponses: [[UInt8]] = []
     private var operations: [DiskOperation] = []
@@ -160,6 +163,7 @@ extension LocalNode: NodeHost {
         case .send(let request): peerRequests.append(request)
         case .forward(let request): forwardedRequests.append(request)
         case .spoolBackup(let backup): spooledBackups.append(backup)
+        case .writeSnapshot(let writer, _): snapshotWriters.append(writer)
         case .cancelForwarding(_, let number): service.notForwarded(number, wasSent: true)
         case .completeMetrics(let metrics, let ticket): service.reply(.metrics(metrics), to: ticket)
         default: return

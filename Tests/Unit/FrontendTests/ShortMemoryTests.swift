@@ -252,6 +252,77 @@ struct ShortMemoryTests {
         #expect(!codes().contains(.memoryNearLimit))
     }
 
+    @Test("writes continue if the memory becomes high while a backup holds more than the minimum room")
+    func reducedRoom() throws {
+        node.service.settings.memory.dataBytes = node.service.replica.usedDataBytes + 400_000
+        let reader = beginBackup()
+        for number in 0..<15 { try writer.ask("PUT /kv/k\(number)", Self.value("b")) }
+        try #require(node.service.pins.totalBytes > 120_000)
+        let held = node.service.pins.totalBytes
+        node.service.noteResident(bytes: 52_000)
+        node.settle()
+        #expect(try writer.ask("PUT /kv/small", "1").status == 201)
+        for number in 15..<Self.keyCount where !isWaiting {
+            _ = try writer.response()
+            writer.send("PUT /kv/k\(number)", Self.value("b"))
+        }
+        #expect(node.service.pins.totalBytes < held + 50_000)
+        withExtendedLifetime(reader) {}
+    }
+
+    @Test("beyond 7/8 of the memory, writes pause in proportion to further growth, and for at most 1 s")
+    func growthPause() throws {
+        func delay(afterMeasuring bytes: Int) throws -> UInt64 {
+            node.wait(for: .milliseconds(100))
+            node.service.noteResident(bytes: bytes)
+            node.settle()
+            let began = node.service.replica.time
+            writer.send("PUT /kv/k1", "small")
+            for _ in 0..<2_000 where isWaiting { node.settle() }
+            #expect(try writer.response()?.status == 200)
+            return (node.service.replica.time - began).milliseconds
+        }
+        // One byte of these 64,000 takes 16 ms.
+        #expect(try delay(afterMeasuring: 56_000) < 10)
+        #expect((315..<330).contains(try delay(afterMeasuring: 56_020)))
+        #expect(try delay(afterMeasuring: 56_020) < 10)
+        #expect((995..<1_010).contains(try delay(afterMeasuring: 60_000)))
+        #expect(try delay(afterMeasuring: 58_000) < 10)
+        #expect((155..<170).contains(try delay(afterMeasuring: 58_010)))
+    }
+
+    @Test("writes continue between the pauses if the memory grows without them")
+    func steadyGrowth() throws {
+        node.service.noteResident(bytes: 56_010)
+        node.settle()
+        writer.send("PUT /kv/k1", "small")
+        for step in 1...10 {
+            // Each iteration begins long after the end of the previous pause.
+            node.beginIteration(after: .milliseconds(300))
+            node.service.noteResident(bytes: 56_010 + 10 * step)
+            node.finishIteration()
+        }
+        #expect(try writer.response()?.status == 200)
+    }
+
+    @Test("a relocation waits for a snapshot only until it is encoded, and not until it is verified")
+    func relocationBesideSnapshot() throws {
+        func mayRelocate() -> Bool { node.service.mayRelocate }
+        writer.send("POST /cluster/snapshot")
+        node.service.noteResident(bytes: 52_000)
+        #expect(!mayRelocate())
+        var snapshot = try #require(node.snapshotWriters.last)
+        while snapshot.next() != nil {}
+        node.wait(for: .milliseconds(100))
+        try #require(snapshot.isWritten && mayRelocate())
+        node.service.replica.relocateStore(bytesMax: 50_000)
+        node.settle()
+        let taken = node.service.takeRelocatedStore()
+        let key = Array("k0".utf8)
+        let (old, new) = (try #require(taken).record(key.span), node.service.replica.store.record(key.span))
+        #expect(try !#require(new).sharesMemory(with: #require(old)))
+    }
+
     @Test("a slow reader delays a relocation only until the store may not grow")
     func relocationBesideReader() throws {
         func mayRelocate() -> Bool { node.service.mayRelocate }

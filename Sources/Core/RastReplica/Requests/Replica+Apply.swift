@@ -25,6 +25,8 @@ public struct ApplyProgress: Sendable {
     var effortLeft = Self.effortMax
     /// The memory that entries may still take. The entry that exceeds it is still applied (rule 51).
     public var memoryLeft = Int.max
+    /// Whether the latest snapshot has released its copy of the store. Its file may still be verified.
+    public var isSnapshotEncoded = false
 
     /// This many puts take 10 to 20 ms. The entry that exceeds it is still applied.
     static let effortMax = 20_000
@@ -38,7 +40,7 @@ extension Replica {
     /// Whether committed entries wait for the next iteration.
     public var hasUnappliedEntries: Bool { applied < progress.committed }
 
-    /// Whether committed entries wait until a copy of the store is released, or has made progress.
+    /// Whether committed entries wait for the progress of a copy of the store, or in a pause after growth.
     public var waitsForMemory: Bool { !mayApply && hasUnappliedEntries }
 
     private var mayApply: Bool { progress.memoryLeft > 0 && stateIntegrity != .released }

@@ -13,6 +13,7 @@ public struct ResidentMemory: Sendable {
     public private(set) var isHigh = false
     /// From 7/8 on, the store may not grow. The kernel and the pages of the program need most of the rest.
     public private(set) var isCritical = false
+    private(set) var pause = GrowthPause()
 
     /// A state ends only 1/64 of the limit below its beginning.
     mutating func observe(_ resident: Int, of limit: Int) {
@@ -21,6 +22,10 @@ public struct ResidentMemory: Sendable {
         isHigh = resident >= part * (isHigh ? 51 : 52)
         isCritical = resident >= part * (isCritical ? 55 : 56)
     }
+
+    mutating func pauseForGrowth(of limit: Int, at now: Instant) {
+        pause.observe(excessBytes: bytes - limit / 64 * 56, of: limit, at: now)
+    }
 }
 
 extension Service {
@@ -28,6 +33,8 @@ extension Service {
     public mutating func noteResident(bytes: Int) {
         guard let limit = settings.memory.processBytes else { return }
         resident.observe(bytes, of: limit)
+        // Entries that have waited for one pause get their turn before the next.
+        if !replica.waitsForMemory || !resident.isCritical { resident.pauseForGrowth(of: limit, at: now) }
         replica.freezeStoreSize(resident.isCritical && !replica.isStoreReleased)
     }
 

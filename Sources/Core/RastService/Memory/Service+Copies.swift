@@ -25,6 +25,8 @@ struct CopyRecord {
     fileprivate var reviewedAt = Instant(nanoseconds: 0)
     /// The first and the last time in a series of waits of entries or queued writes for hurried encoders.
     fileprivate var waits: (first: Instant, last: Instant)?
+    /// The room of the encoders since the resident memory has become high.
+    fileprivate var reducedRoomBytes: Int?
     /// The received snapshot is loaded as soon as no encoder holds the released store.
     fileprivate var isLoadDue = false
 
@@ -42,11 +44,13 @@ struct CopyRecord {
 }
 
 extension Service {
-    /// The memory that is not planned for anything else, while the process really has it.
-    private var spareDataBytes: Int {
-        let isTaken = resident.isHigh || replica.isStoreReleased
-        return isTaken ? 0 : max(0, settings.memory.dataBytes - replica.usedDataBytes)
+    /// The memory that is not planned for anything else.
+    private var unplannedBytes: Int {
+        replica.isStoreReleased ? 0 : max(0, settings.memory.dataBytes - replica.usedDataBytes)
     }
+
+    /// The same, while the process really has it.
+    private var spareDataBytes: Int { resident.isHigh ? 0 : unplannedBytes }
 
     /// The memory that copies of the store may keep alive.
     public var copyRoomBytes: Int { max(spareDataBytes, settings.memory.copyBytesMin) }
@@ -56,6 +60,8 @@ extension Service {
     var affordableWriteBytes: Int {
         guard replica.raft.role == .leader else { return .max }
         let inFlight = replica.backlog.writeBytes
+        // A small write must not wait behind large ones that each cause a pause.
+        if resident.pause.isActive(at: now) || resident.isCritical && queue.window.hasLargeWrites { return 0 }
         if copies.isHurried, pins.paced.bytesMax > copyRoomBytes {
             return replica.progress.memoryLeft - inFlight
         }
@@ -81,6 +87,7 @@ extension Service {
         let writer = SnapshotWriter(metadata, of: store, chunkBytes: settings.memory.chunkBytes)
         let pin = pins.pin(store)
         pin.holdsPast = true
+        replica.progress.isSnapshotEncoded = false
         add(EncodingPace(writer.encoder, pin: pin))
         tasks.append(.writeSnapshot(writer, headroom: journal.headroom))
     }
@@ -124,6 +131,7 @@ extension Service {
         pins.update(to: replica.store)
         replica.spareBytes = max(0, spareDataBytes - pins.totalBytes)
         replica.progress.memoryLeft = copies.encodings.isEmpty ? .max : paceEntries()
+        if resident.pause.isActive(at: now) { replica.progress.memoryLeft = 0 }
         copies.reviewedAt = now
         guard copies.isLoadDue, copies.encodings.allSatisfy({ $0.retryAt != nil }) else { return }
         copies.isLoadDue = false
@@ -148,10 +156,12 @@ extension Service {
             // A backup keeps its pin while its client reads from the file.
             pins.remove(encoding.pin)
         }
-        // A writer does not wait for memory while its write commits. A commit that takes longer than `lagMax`
-        // has its own warning.
+        replica.progress.isSnapshotEncoded = copies.encodings.allSatisfy(\.isBackup)
+        if copies.encodings.isEmpty || !resident.isHigh { copies.reducedRoomBytes = nil }
+        // Waits up to `lagMax` apart count as one series, because a slow commit may lie between them.
         if let waits = copies.waits, now - waits.last > replica.settings.lagMax { copies.waits = nil }
-        if isWaiting { copies.waits = (copies.waits?.first ?? now, now) }
+        // With critical memory, writes also wait without an encoder, and `memoryWarning` reports that.
+        if isWaiting, !resident.isCritical { copies.waits = (copies.waits?.first ?? now, now) }
         if !copies.isHurried { copies.waits = nil }
     }
 
@@ -164,7 +174,8 @@ extension Service {
     /// Hurries the encoders if their copies may not fit. Returns the memory that entries may take now.
     @inline(never)
     private mutating func paceEntries() -> Int {
-        let room = copyRoomBytes
+        if resident.isHigh, copies.reducedRoomBytes == nil { reduceRoom() }
+        let room = encoderRoomBytes
         let (held, heldMax) = pins.paced
         let free = room - held
         let inFlight = replica.backlog.writeBytes
@@ -173,6 +184,20 @@ extension Service {
         }
         guard heldMax > room else { return max(free, room / 2) }
         return free - (copies.encodings.map(\.reserveBytes).max() ?? 0)
+    }
+
+    private var encoderRoomBytes: Int {
+        max(copyRoomBytes, min(copies.reducedRoomBytes ?? 0, unplannedBytes))
+    }
+
+    /// The encoders may already hold more than the minimum room. Entries would then wait until they end, so
+    /// they get half of that minimum in addition to what they hold, and divide it anew.
+    private mutating func reduceRoom() {
+        copies.reducedRoomBytes = pins.paced.bytes + settings.memory.copyBytesMin / 2
+        let free = encoderRoomBytes - pins.paced.bytes - replica.backlog.writeBytes
+        for index in copies.encodings.indices where copies.encodings[index].isHurried {
+            copies.encodings[index].hurry(freeBytes: free)
+        }
     }
 
     private mutating func hurryEncodings(freeBytes: Int) {

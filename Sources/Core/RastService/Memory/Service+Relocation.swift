@@ -12,7 +12,7 @@ extension Service {
     /// But a busy node always has one. So when memory is short, a batch waits only for the copies that hold
     /// the previous one.
     public var mayRelocate: Bool {
-        !replica.hasSecondStore && (resident.isHigh ? !pins.holdsMovedRecords : pins.isEmpty)
+        !replica.blocksRelocation && (resident.isHigh ? !pins.holdsMovedRecords : pins.isEmpty)
     }
 
     /// The old records, once their batch has ended. Freeing them takes long.

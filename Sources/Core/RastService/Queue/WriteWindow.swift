@@ -101,6 +101,8 @@ public struct WriteWindow: Sendable {
         cost <= Self.expressCostMax && inFlight.expressBytes + cost <= Self.expressBytesMax
     }
 
+    var hasLargeWrites: Bool { inFlight.count > 0 }
+
     /// Whether a write may begin. Two of any size fit, so that one is sent while the other one is synced.
     public func admits(_ cost: Int) -> Bool {
         let (count, limit) = isProbing || isNarrowed ? (1, Self.lightBytes) : (2, min(bytes, bytesMax))

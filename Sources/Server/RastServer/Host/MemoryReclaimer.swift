@@ -72,6 +72,8 @@ struct MemoryReclaimer {
         let history = max(service.replica.store.history.memoryBytes, service.replica.store.versions.bytes)
         peak = (max(peak.store, store), max(peak.history, history))
         cachePeak = max(cachePeak, service.replica.logCacheBytes)
+        // Writes are rejected or slowed now, so the rescue must not wait for minutes.
+        if service.resident.isCritical { nextRescue = min(nextRescue, now + Self.rescueIntervals.lowerBound) }
         switch phase {
         case .idle:
             let hasLostAQuarter = store + Self.storeMarginBytes < peak.store / 4 * 3

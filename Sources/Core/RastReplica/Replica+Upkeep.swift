@@ -64,7 +64,7 @@ extension Replica {
     }
 
     /// Whether a snapshot is being written, received or used for a repair.
-    public var hasSecondStore: Bool {
+    public var isBusyWithSnapshot: Bool {
         nextSnapshot.inProgress != nil || incomingSnapshot != nil || verifier.repair != nil
     }
 

@@ -98,9 +98,7 @@ public struct Service: ~Copyable {
         if let next = queue.wakeAt { moment = min(moment, next) }
         if let next = undos.wakeAt(after: now) { moment = min(moment, next) }
         if let next = journal.wakeAt { moment = min(moment, next) }
-        if copies.isPolling || resident.pause.isActive(at: now) {
-            moment = min(moment, now + CopyRecord.pollInterval)
-        }
+        if copies.isPolling || resident.pause.isActive { moment = min(moment, now + CopyRecord.pollInterval) }
         if let transfer { moment = min(moment, transfer.deadline) }
         return moment
     }

@@ -291,18 +291,38 @@ struct ShortMemoryTests {
         #expect((155..<170).contains(try delay(afterMeasuring: 58_010)))
     }
 
-    @Test("writes continue between the pauses if the memory grows without them")
-    func steadyGrowth() throws {
+    @Test("writes continue between the pauses if the memory grows without them", arguments: [5, 10_000])
+    func steadyGrowth(valueBytes: Int) throws {
+        let value = String(repeating: "b", count: valueBytes)
         node.service.noteResident(bytes: 56_010)
         node.settle()
-        writer.send("PUT /kv/k1", "small")
-        for step in 1...10 {
+        let clients = (0..<3).map { _ in LocalClient(node) }
+        for (number, client) in clients.enumerated() { client.send("PUT /kv/k\(number)", value) }
+        for step in 1...12 {
             // Each iteration begins long after the end of the previous pause.
             node.beginIteration(after: .milliseconds(300))
             node.service.noteResident(bytes: 56_010 + 10 * step)
             node.finishIteration()
         }
-        #expect(try writer.response()?.status == 200)
+        for client in clients { #expect(try client.response()?.status == 200) }
+    }
+
+    @Test("beyond 7/8 of the memory, small writes pass the large ones that wait for an earlier large one")
+    func largeWritesTakeTurns() throws {
+        // The window alone would admit two of these.
+        let large = String(repeating: "b", count: 5_000)
+        node.service.noteResident(bytes: 56_020)
+        node.settle()
+        let before = node.service.replica.store.revision.rawValue
+        let (first, second) = (LocalClient(node), LocalClient(node))
+        first.send("PUT /kv/k1", large)
+        second.send("PUT /kv/k2", large)
+        writer.send("PUT /kv/k3", "small")
+        node.wait(for: .milliseconds(500))
+        for (revision, client) in zip((before + 1)..., [first, writer, second]) {
+            let text = try #require(try client.response()).text
+            #expect(text.contains("\"revision\":\(revision),"))
+        }
     }
 
     @Test("a relocation waits for a snapshot only until it is encoded, and not until it is verified")

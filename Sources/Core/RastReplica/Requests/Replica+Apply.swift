@@ -25,6 +25,8 @@ public struct ApplyProgress: Sendable {
     var effortLeft = Self.effortMax
     /// The memory that entries may still take. The entry that exceeds it is still applied (rule 51).
     public var memoryLeft = Int.max
+    /// Whether all entries wait because the resident memory has grown (rule 51).
+    public var isPaused = false
     /// Whether the latest snapshot has released its copy of the store. Its file may still be verified.
     public var isSnapshotEncoded = false
 
@@ -43,7 +45,9 @@ extension Replica {
     /// Whether committed entries wait for the progress of a copy of the store, or in a pause after growth.
     public var waitsForMemory: Bool { !mayApply && hasUnappliedEntries }
 
-    private var mayApply: Bool { progress.memoryLeft > 0 && stateIntegrity != .released }
+    private var mayApply: Bool {
+        progress.memoryLeft > 0 && !progress.isPaused && stateIntegrity != .released
+    }
 
     /// Applies committed entries until the iteration's effort is spent. The next iteration continues.
     mutating func applyCommitted() {

@@ -169,7 +169,7 @@ extension Replica {
         }
         if stateIntegrity != .trusted {
             // A repair ends at the last applied entry, which must not be before the snapshot's.
-            (progress.effortLeft, progress.memoryLeft) = (.max, .max)
+            (progress.effortLeft, progress.memoryLeft, progress.isPaused) = (.max, .max, false)
             if hasUnappliedEntries { applyCommitted() }
         }
         if stateIntegrity != .trusted, opened.head.last.index <= raft.commit {

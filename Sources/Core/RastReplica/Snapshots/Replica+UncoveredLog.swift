@@ -32,7 +32,7 @@ extension Replica {
 
     /// Has a snapshot taken at the end of this iteration. Returns false if none can begin now.
     public mutating func requestSnapshot() -> Bool {
-        guard mayScrub, stateIntegrity == .trusted, !isSnapshotPending, !hasSecondStore,
+        guard mayScrub, stateIntegrity == .trusted, !isSnapshotPending, !isBusyWithSnapshot,
             now >= nextSnapshot.notBefore
         else { return false }
         nextSnapshot.isForced = true

@@ -15,10 +15,14 @@ struct GrowthPause: Sendable {
     private static let wholeLimitTime = Interval.milliseconds(1_024_000)
     /// One pause stays far below the lag limit, so faster growth is slowed less than in proportion.
     private static let pauseMax = Interval.milliseconds(1_000)
-    /// Queued writes can begin in this time after each pause, even if connections cause growth.
-    private static let workTime = Interval.milliseconds(20)
 
-    func isActive(at now: Instant) -> Bool { endsAt.map { now < $0 } ?? false }
+    var isActive: Bool { endsAt != nil }
+
+    /// Call this at the end of each iteration, and pause the next one if the pause is still active. Then at
+    /// least one iteration applies entries between two pauses, even if connections cause the growth.
+    mutating func advance(to now: Instant) {
+        if let endsAt, now >= endsAt { self.endsAt = nil }
+    }
 
     /// - Parameters:
     ///   - excessBytes: the resident memory beyond the level at which pauses begin.
@@ -29,7 +33,7 @@ struct GrowthPause: Sendable {
             self = GrowthPause()
             return
         }
-        if let endsAt, now < endsAt + Self.workTime { return }
+        guard !isActive else { return }
         let growth = excessBytes - exchange(&paidBytes, with: excessBytes)
         guard growth > 0 else { return }
         let nanoseconds = Double(Self.wholeLimitTime.nanoseconds) * min(1, Double(growth) / Double(limit))

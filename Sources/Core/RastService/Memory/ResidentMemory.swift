@@ -13,18 +13,16 @@ public struct ResidentMemory: Sendable {
     public private(set) var isHigh = false
     /// From 7/8 on, the store may not grow. The kernel and the pages of the program need most of the rest.
     public private(set) var isCritical = false
-    private(set) var pause = GrowthPause()
+    var pause = GrowthPause()
 
     /// A state ends only 1/64 of the limit below its beginning.
-    mutating func observe(_ resident: Int, of limit: Int) {
+    mutating func observe(_ resident: Int, of limit: Int, at now: Instant) {
         let part = limit / 64
+        let (high, critical) = (52 * part, 56 * part)
         bytes = resident
-        isHigh = resident >= part * (isHigh ? 51 : 52)
-        isCritical = resident >= part * (isCritical ? 55 : 56)
-    }
-
-    mutating func pauseForGrowth(of limit: Int, at now: Instant) {
-        pause.observe(excessBytes: bytes - limit / 64 * 56, of: limit, at: now)
+        isHigh = resident >= (isHigh ? high - part : high)
+        isCritical = resident >= (isCritical ? critical - part : critical)
+        pause.observe(excessBytes: resident - critical, of: limit, at: now)
     }
 }
 
@@ -32,9 +30,7 @@ extension Service {
     /// Takes a measurement of the process's resident memory, without the pages of files.
     public mutating func noteResident(bytes: Int) {
         guard let limit = settings.memory.processBytes else { return }
-        resident.observe(bytes, of: limit)
-        // Entries that have waited for one pause get their turn before the next.
-        if !replica.waitsForMemory || !resident.isCritical { resident.pauseForGrowth(of: limit, at: now) }
+        resident.observe(bytes, of: limit, at: now)
         replica.freezeStoreSize(resident.isCritical && !replica.isStoreReleased)
     }
 
@@ -42,7 +38,7 @@ extension Service {
         guard resident.isHigh, let limit = settings.memory.processBytes else { return nil }
         let (used, all) = (RastJSON.readable(bytes: resident.bytes), RastJSON.readable(bytes: limit))
         let use = "Node \(node) uses \(used) of its \(all) of memory"
-        let effect = resident.isCritical ? ", and does not let the store grow." : "."
+        let effect = resident.isCritical ? ". It does not let the store grow, and may delay writes." : "."
         return NodeWarning(
             .memoryNearLimit, node, use + effect,
             "The node tries to compact its memory. If this warning lasts, restart the node, or add memory.")

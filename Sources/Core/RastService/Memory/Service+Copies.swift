@@ -61,7 +61,7 @@ extension Service {
         guard replica.raft.role == .leader else { return .max }
         let inFlight = replica.backlog.writeBytes
         // A small write must not wait behind large ones that each cause a pause.
-        if resident.pause.isActive(at: now) || resident.isCritical && queue.window.hasLargeWrites { return 0 }
+        if resident.isCritical, queue.window.hasLargeWrites { return 0 }
         if copies.isHurried, pins.paced.bytesMax > copyRoomBytes {
             return replica.progress.memoryLeft - inFlight
         }
@@ -131,7 +131,8 @@ extension Service {
         pins.update(to: replica.store)
         replica.spareBytes = max(0, spareDataBytes - pins.totalBytes)
         replica.progress.memoryLeft = copies.encodings.isEmpty ? .max : paceEntries()
-        if resident.pause.isActive(at: now) { replica.progress.memoryLeft = 0 }
+        resident.pause.advance(to: now)
+        replica.progress.isPaused = resident.pause.isActive
         copies.reviewedAt = now
         guard copies.isLoadDue, copies.encodings.allSatisfy({ $0.retryAt != nil }) else { return }
         copies.isLoadDue = false

@@ -99,7 +99,7 @@ struct MemoryReclaimer {
         case .shrinking(let before, let time):
             let hasShrunk = store < before - before / 64
             let isSteady = !hasShrunk && now >= time + UInt64(store / Self.bytesPerSteadySecond) * Self.second
-            guard isShort || isSteady && !service.replica.hasSecondStore else {
+            guard isShort || isSteady && !service.replica.isBusyWithSnapshot else {
                 nextCheck = now + Self.second / 2
                 if hasShrunk { phase = .shrinking(to: store, at: now) }
                 return

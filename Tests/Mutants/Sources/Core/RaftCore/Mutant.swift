@@ -253,6 +253,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case stalledEncoderKept
     /// A leader does not report that writes keep waiting for its snapshot or backup (rule 51).
     case slowEncoderUnreported
+    /// Entries are applied at full speed while the last of the memory fills (rule 51).
+    case growthNotPaused
     /// A relocation moves all records in one batch (rule 51).
     case relocationUnbounded
     /// A relocation does not wait for the copies that keep its old records alive (rule 51).

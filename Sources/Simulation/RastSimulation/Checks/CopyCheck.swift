@@ -21,8 +21,6 @@ struct CopyCheck {
     private var holders: [Holder] = []
     /// Whether the running batch of a relocation began on the present store.
     var isRelocatingPresentStore = false
-    /// Whether applied entries enlarge the resident memory now.
-    var isHeapGrowing = false
     private var applied = LogIndex.zero
     /// The bytes of all encoders, and for how long entries have waited since that sum last changed.
     private var stall = (encodedBytes: 0, nanoseconds: UInt64(0))

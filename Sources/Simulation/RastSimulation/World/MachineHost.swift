@@ -93,7 +93,9 @@ struct MachineHost: NodeHost {
             if process.replica.stateIntegrity == .released { world.counts.count(.storeReleased) }
             cluster.scheduleAfterDiskTime(.open(keepsRecords: keepsRecords), on: node)
         case .spoolBackup(let stream): cluster.spool(stream, on: node)
-        case .release: process.copyCheck.noteNewStore()
+        case .release:
+            process.copyCheck.noteNewStore()
+            process.heap?.noteNewStore()
         case .scrub(let event): world.attempt { try cluster.take(event, node) }
         case .measureDisk: world.attempt { try cluster.checkers.measureDisk(of: node) }
         case .report(let event): cluster.note(event, node)

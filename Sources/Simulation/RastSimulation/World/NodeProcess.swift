@@ -21,6 +21,7 @@ final class NodeProcess {
     var backlog: BacklogCheck?
     var backups: [SlowBackup] = []
     var copyCheck = CopyCheck()
+    var heap: GrowingHeap?
     /// The requests of peers on connections that wait for their responses.
     var peerRequests: [PeerRequestNumber: PeerExchange] = [:]
     /// The entry of each write that waits for its reply.

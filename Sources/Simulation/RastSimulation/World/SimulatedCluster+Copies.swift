@@ -43,36 +43,38 @@ extension SimulatedCluster {
 
     /// The resident memory is high until a relocation has ended, or would have had time for that.
     private func fragmentMemory(of node: Machine) {
-        guard let process = node.process, !process.copyCheck.isHeapGrowing else { return }
+        guard let process = node.process, process.heap == nil else { return }
         let bytes = Self.processBytes / 64 * [40, 53, 57][world.random.index(3)]
         deliver(ProcessInput { $0.service.noteResident(bytes: bytes) }, to: node)
         guard bytes > Self.processBytes / 8 * 7, world.hasFaults, world.random.happens(500_000) else {
             return relocate(on: node, attempts: 20)
         }
-        process.copyCheck.isHeapGrowing = true
-        let end = min(world.after(world.random.draw(0...3_000 * millisecond)), world.runEnd)
-        growHeap(of: node, from: bytes, applied: process.replica.applied, until: end)
+        let delay = Interval(nanoseconds: world.random.draw(0...3_000 * millisecond))
+        process.heap = GrowingHeap(bytes: bytes, relocatesAt: process.replica.time + delay)
+        measureHeap(of: node)
     }
 
-    /// A relocation is late, and applied entries take new pages meanwhile. The kernel must not have to kill
-    /// the node.
-    private func growHeap(of node: Machine, from bytes: Int, applied: LogIndex, until end: UInt64) {
+    /// The kernel must not have to kill the node before its relocation begins.
+    private func measureHeap(of node: Machine) {
         let input = ProcessInput { [self] process in
-            let grown = process.replica.applied == applied ? bytes : bytes + Self.processBytes / 128
-            if grown >= Self.processBytes { world.fail("memory: node \(node.id) has used all its memory") }
-            process.service.noteResident(bytes: grown)
-            guard world.now < end else {
-                process.copyCheck.isHeapGrowing = false
+            guard var heap = process.heap.take() else { return }
+            heap.measure(applied: process.replica.applied, stepBytes: Self.processBytes / 128)
+            if heap.bytes >= Self.processBytes {
+                world.fail("memory: node \(node.id) has used all its memory")
+            }
+            process.service.noteResident(bytes: heap.bytes)
+            guard process.replica.time < heap.relocatesAt, world.now < world.runEnd else {
                 return relocate(on: node, attempts: 20)
             }
-            growHeap(of: node, from: grown, applied: process.replica.applied, until: end)
+            process.heap = heap
+            measureHeap(of: node)
         }
         deliver(input, to: node, after: 20 * millisecond)
     }
 
     private func relocate(on node: Machine, attempts: Int, hasBegun: Bool = false) {
         let input = ProcessInput { [self] process in
-            guard !process.copyCheck.isHeapGrowing else { return }
+            guard process.heap == nil else { return }
             let store = process.replica.store
             if let original = process.service.takeRelocatedStore(),
                 process.copyCheck.isRelocatingPresentStore,

@@ -53,8 +53,8 @@ public struct Shutdown {
     private var stage = Stage.running
     /// When the node was last asked to stop, without repetitions.
     private var requestedAt: UInt64?
-    /// The members that were asked to take over leadership, in this order. If this node still leads at
-    /// `nextTransferAt`, another one is asked.
+    /// The members that were asked to take over leadership, in this order. No other one is asked before
+    /// `nextTransferAt`.
     private var successors: [NodeID] = []
     private var nextTransferAt: UInt64 = 0
     /// `--wait-for-quorum`, at the time of the first signal.
@@ -89,8 +89,6 @@ public struct Shutdown {
         case .running:
             self.quorumWait = quorumWait.nanoseconds
             if self.quorumWait > 0 { service.beginLeaving() } else { service.beginExit() }
-            // A transfer that a client has requested has its time first.
-            nextTransferAt = service.isTransferring ? now + electionTimeout : now
             let asked = "asked to stop (signal \(signal))"
             guard drainTime.nanoseconds > 0 || self.quorumWait > 0 else {
                 log(.notice, "\(asked): transferring leadership and finishing requests in flight")
@@ -231,8 +229,8 @@ public struct Shutdown {
         service.stopJournal()
     }
 
-    /// Transfers leadership if this node leads. RaftCore gives a transfer up after an election timeout. A
-    /// member that has not taken over by then may hang, so another one is asked.
+    /// Transfers leadership if this node leads. RaftCore gives a transfer up after an election timeout, or
+    /// later if the target's disk is slow. That member may hang, so another one is asked then.
     private mutating func transferLeadership(_ service: inout Service, at now: UInt64) {
         guard now >= nextTransferAt, let successor = service.transferLeadership(after: successors) else {
             return

@@ -85,9 +85,6 @@ extension Service {
         restartQueue()
     }
 
-    /// Whether a client's transfer is under way.
-    public var isTransferring: Bool { transfer != nil }
-
     public var hasWaitingRequests: Bool { replica.hasWaiting || replica.hasOpenProposals }
 
     /// Whether there is a member to which leadership should be transferred.
@@ -95,10 +92,12 @@ extension Service {
         replica.raft.role == .leader && replica.raft.membership.voters != [node]
     }
 
-    /// Transfers leadership to the best voter. Returns which one; nil if there is none, or this node does not
-    /// lead.
+    /// Transfers leadership to the best voter. Returns which one; nil if there is none, this node does not
+    /// lead, or an earlier transfer is still under way.
     public mutating func transferLeadership(after asked: [NodeID]) -> NodeID? {
-        guard let successor = successor(after: asked) else { return nil }
+        guard replica.raft.leadership?.isTransferring == false, let successor = successor(after: asked) else {
+            return nil
+        }
         replica.transferLeadership(to: successor)
         return successor
     }

@@ -37,6 +37,24 @@ import Testing
         #expect(shutdown.refusesConnections)
     }
 
+    @Test("it asks another member only when the previous transfer has ended, however long that takes")
+    func oneTransferAtATime() throws {
+        let cluster = try ThreeNodes()
+        cluster.run(milliseconds: 1_100)
+        let leader = try #require(cluster.leader)
+        // The transfer outlasts this time, as one to a member with a slow disk outlasts an election timeout.
+        var shutdown = Shutdown(electionTimeout: .milliseconds(50))
+        cluster.isCut = { true }
+        shutdown.request(
+            signal: 15, drainTime: .milliseconds(3_000), quorumWait: .milliseconds(0), &leader.frontend,
+            &leader.service)
+        for _ in 0..<20 {
+            cluster.run(milliseconds: 10)
+            shutdown.proceed(&leader.frontend, &leader.service, .init(acceptedAt: 0))
+        }
+        #expect(shutdown.messages.count { $0.text.hasPrefix("transferring leadership to node") } == 1)
+    }
+
     @Test("one that its successor has removed owes no vote")
     func removed() throws {
         let cluster = try ThreeNodes()

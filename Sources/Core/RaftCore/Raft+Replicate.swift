@@ -17,6 +17,7 @@ public struct LeaderState: Sendable {
     var nextQuorumCheck: Instant
     var transfer: Transfer?
     package var isTransferring: Bool { transfer != nil }
+    package var transferTarget: NodeID? { transfer?.to }
     var rounds = ReadRounds()
     /// The disk of this leader, or those of too many members, have no space for new proposals.
     var lacksDiskSpace = false

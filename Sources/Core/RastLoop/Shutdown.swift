@@ -53,7 +53,7 @@ public struct Shutdown {
     private var stage = Stage.running
     /// When the node was last asked to stop, without repetitions.
     private var requestedAt: UInt64?
-    /// The members that were asked to take over leadership, in this order. No other one is asked before
+    /// The members that were asked to take over leadership, in this order. No other member is asked before
     /// `nextTransferAt`.
     private var successors: [NodeID] = []
     private var nextTransferAt: UInt64 = 0
@@ -114,7 +114,10 @@ public struct Shutdown {
 
     /// Is called at the end of each iteration.
     public mutating func proceed(_ frontend: inout Frontend, _ service: inout Service, _ host: Surroundings) {
+        if case .running = stage { return }
         let now = frontend.now
+        // A client or a handover may have begun a transfer, whose target may need this node's vote too.
+        if let target = service.transferTarget, successors.last != target { successors.append(target) }
         switch stage {
         case .running, .over: return
         case .announced(let until):
@@ -230,7 +233,7 @@ public struct Shutdown {
     }
 
     /// Transfers leadership if this node leads. RaftCore gives a transfer up after an election timeout, or
-    /// later if the target's disk is slow. That member may hang, so another one is asked then.
+    /// later if the target's disk is slow. The target may hang, so another member is asked next.
     private mutating func transferLeadership(_ service: inout Service, at now: UInt64) {
         guard now >= nextTransferAt, let successor = service.transferLeadership(after: successors) else {
             return

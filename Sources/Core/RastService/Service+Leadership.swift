@@ -85,6 +85,9 @@ extension Service {
         restartQueue()
     }
 
+    /// The member to which leadership is being transferred, for whatever reason.
+    public var transferTarget: NodeID? { replica.raft.leadership?.transferTarget }
+
     public var hasWaitingRequests: Bool { replica.hasWaiting || replica.hasOpenProposals }
 
     /// Whether there is a member to which leadership should be transferred.
@@ -95,9 +98,7 @@ extension Service {
     /// Transfers leadership to the best voter. Returns which one; nil if there is none, this node does not
     /// lead, or an earlier transfer is still under way.
     public mutating func transferLeadership(after asked: [NodeID]) -> NodeID? {
-        guard replica.raft.leadership?.isTransferring == false, let successor = successor(after: asked) else {
-            return nil
-        }
+        guard transferTarget == nil, let successor = successor(after: asked) else { return nil }
         replica.transferLeadership(to: successor)
         return successor
     }

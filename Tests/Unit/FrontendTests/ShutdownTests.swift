@@ -8,8 +8,16 @@ import RastService
 import Testing
 
 @Suite struct ShutdownTests {
-    @Test("a leader that learns the new term from a response stays until it hears its successor")
-    func owedVote() throws {
+    private static func transferTarget(of leader: LocalNode, in cluster: ThreeNodes) throws -> LocalNode {
+        let target = leader.service.transferTarget
+        let node = cluster.nodes.first { $0.service.replica.raft.id == target }
+        return try #require(node)
+    }
+
+    @Test(
+        "a leader that learns the new term from a response stays until it hears its successor",
+        arguments: [false, true])
+    func owedVote(transfersBeforeSignal: Bool) throws {
         let cluster = try ThreeNodes()
         cluster.run(milliseconds: 1_100)
         let leader = try #require(cluster.leader)
@@ -17,15 +25,12 @@ import Testing
         func proceed() {
             for _ in 0..<3 { shutdown.proceed(&leader.frontend, &leader.service, .init(acceptedAt: 0)) }
         }
+        if transfersBeforeSignal { leader.service.replica.transferLeadership(to: nil) }
         shutdown.request(
             signal: 15, drainTime: .milliseconds(0), quorumWait: .milliseconds(0), &leader.frontend,
             &leader.service)
         proceed()
-        let successor = try #require(
-            cluster.nodes.first { node in
-                shutdown.messages.last?.text
-                    == "transferring leadership to node \(node.service.replica.raft.id)"
-            })
+        let successor = try Self.transferTarget(of: leader, in: cluster)
         cluster.blocked = (successor, leader)
         cluster.run(milliseconds: 700)
         try #require(leader.service.replica.raft.leader == nil)
@@ -37,22 +42,29 @@ import Testing
         #expect(shutdown.refusesConnections)
     }
 
-    @Test("it asks another member only when the previous transfer has ended, however long that takes")
+    @Test("a stopping leader asks another member when the previous transfer has ended, and not earlier")
     func oneTransferAtATime() throws {
         let cluster = try ThreeNodes()
         cluster.run(milliseconds: 1_100)
         let leader = try #require(cluster.leader)
-        // The transfer outlasts this time, as one to a member with a slow disk outlasts an election timeout.
+        // The transfer takes longer than this timeout, as it does with a target whose disk is slow.
         var shutdown = Shutdown(electionTimeout: .milliseconds(50))
-        cluster.isCut = { true }
+        func attempts(afterMilliseconds time: Int) -> Int {
+            for _ in 0..<time / 10 {
+                cluster.run(milliseconds: 10)
+                shutdown.proceed(&leader.frontend, &leader.service, .init(acceptedAt: 0))
+            }
+            return shutdown.messages.count { $0.text.hasPrefix("transferring leadership to node") }
+        }
         shutdown.request(
             signal: 15, drainTime: .milliseconds(3_000), quorumWait: .milliseconds(0), &leader.frontend,
             &leader.service)
-        for _ in 0..<20 {
-            cluster.run(milliseconds: 10)
-            shutdown.proceed(&leader.frontend, &leader.service, .init(acceptedAt: 0))
-        }
-        #expect(shutdown.messages.count { $0.text.hasPrefix("transferring leadership to node") } == 1)
+        let first = try Self.transferTarget(of: leader, in: cluster)
+        cluster.delayed = first
+        #expect(attempts(afterMilliseconds: 200) == 1)
+        #expect(attempts(afterMilliseconds: 1_500) == 2)
+        let isOtherLeading = cluster.nodes.contains { $0 !== leader && $0 !== first && $0 === cluster.leader }
+        #expect(isOtherLeading)
     }
 
     @Test("one that its successor has removed owes no vote")

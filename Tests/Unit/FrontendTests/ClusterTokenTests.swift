@@ -41,6 +41,29 @@ struct ClusterTokenTests {
         for fields in ["", root] { #expect(try client.ask("GET /kv/a", fields: fields).status == 401) }
     }
 
+    @Test("writes that wait in the queue while their token becomes the first one are applied")
+    func queuedBeforeFirstToken() throws {
+        let node = try LocalNode.leader()
+        let (creator, writers) = (LocalClient(node), (0..<4).map { _ in LocalClient(node) })
+        let large = String(repeating: "v", count: 10_000)
+        try creator.ask("PUT /kv/a", large + large)
+        // While the memory grows, large writes begin one after the other, with pauses between them.
+        node.service.settings.memory.processBytes = 64_000
+        node.service.noteResident(bytes: 56_010)
+        node.settle()
+        let digits = Hexadecimal.digits(of: node.host.sha256(Array("app".utf8)))
+        let hash = String(decoding: digits, as: UTF8.self)
+        creator.send("POST /cluster/tokens", #"{"name":"app","admin":true,"sha256":"\#(hash)"}"#)
+        for writer in writers { writer.send("PUT /kv/a", large, fields: "Authorization: Bearer app\r\n") }
+        for step in 2...40 {
+            node.beginIteration(after: .milliseconds(100))
+            node.service.noteResident(bytes: 56_000 + step * 2)
+            node.finishIteration()
+        }
+        #expect(try creator.response()?.status == 201)
+        for writer in writers { #expect(try writer.response()?.status == 200) }
+    }
+
     @Test(
         "a node that has not applied the first token takes no other one for the first", .needsOptimisation,
         arguments: [#"{"name":"a"}"#, #"{"name":"a","admin":true,"certificate":"a"}"#], [false, true])

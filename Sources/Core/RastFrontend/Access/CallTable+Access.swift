@@ -21,9 +21,10 @@ struct TokenCheck {
     var generation: Int?
     var confirmation = Confirmation.none
     /// The fingerprint with which the request last went to the service. Its token may be updated meanwhile.
+    /// It is 0 if the request went there before the cluster had tokens.
     var sentFingerprint: UInt64 = 0
     /// The fingerprint that the cluster has last refused for this request.
-    var refusedFingerprint: UInt64 = 0
+    var refusedFingerprint: UInt64?
 }
 
 extension CallTable {

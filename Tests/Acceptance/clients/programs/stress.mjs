@@ -19,6 +19,9 @@ const times = (count, make) => Array.from({ length: count }, (_, index) => make(
 let isStopping = false;
 // The duration of the last call that had ample time, in seconds.
 let latency = 0;
+// A fault delays too few of these calls to change their median. A lack of CPU time delays them all.
+let latencies = [0];
+const medianLatency = () => [...latencies].sort((a, b) => a - b)[latencies.length >> 1];
 
 function generator(number) {
   let state = (Number(seed) * 7919 + number * 104_729) % 2_147_483_646 + 1;
@@ -62,6 +65,7 @@ const ROUNDS = {
     const start = seconds();
     await increment('count/exact', () => rast.add('count/exact'));
     latency = seconds() - start;
+    latencies = [...latencies.slice(-44), latency];
   },
 
   /** The timeouts grow with the latency, because on a slow machine no call could finish within a second. */
@@ -146,7 +150,8 @@ async function repeat(number) {
   const kind = kinds[number % kinds.length];
   const random = generator(number);
   while (!isStopping) {
-    await sleep(1000 * (PAUSES[kind] ?? 4) * random());
+    // On a slow machine, a worker's tasks must not wait for each other until their calls time out.
+    await sleep(1000 * ((PAUSES[kind] ?? 4) + 10 * medianLatency()) * random());
     await attempt(kind, () => ROUNDS[kind](random, number));
   }
 }

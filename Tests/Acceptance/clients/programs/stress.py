@@ -8,6 +8,7 @@ import contextlib
 import inspect
 import json
 import random
+import statistics
 import sys
 import threading
 import time
@@ -30,6 +31,8 @@ stopping = threading.Event()
 successes = collections.Counter()
 # The duration of the last call that had ample time.
 latency = 0.0
+# A fault delays too few of these calls to change their median. A lack of CPU time delays them all.
+latencies = collections.deque([0.0], maxlen=45)
 
 
 def report(event, **fields):
@@ -105,6 +108,7 @@ async def count(*_):
     start = time.monotonic()
     await increment("count/exact", lambda: rast.add("count/exact"))
     latency = time.monotonic() - start
+    latencies.append(latency)
 
 
 async def hurry(chance, _):
@@ -215,7 +219,8 @@ async def attempt(kind, coroutine):
 async def repeat(number, finished):
     kind, chance = KINDS[number % len(KINDS)], random.Random(f"{SEED} {NAME} {number}")
     while not stopping.is_set():
-        await sleep(PAUSES.get(kind, 4) * chance.random())
+        # On a slow machine, a worker's tasks must not wait for each other until their calls time out.
+        await sleep((PAUSES.get(kind, 4) + 10 * statistics.median(latencies)) * chance.random())
         await attempt(kind, ROUNDS[kind](chance, number))
     finished.append(number)
 

@@ -99,6 +99,21 @@ struct TakenBackTTLTests {
         #expect(model.store.count == 3)
     }
 
+    /// With three events, the version with the TTL is known only as the previous value of its deletion.
+    @Test(
+        "a revert of one key to a version with a TTL deletes a permanent key that was created later",
+        arguments: [(11, 100, true), (11, 3, true), (10, 100, true), (10, 3, false)])
+    func laterNamesake(format: Int, events: Int, isDeleted: Bool) throws {
+        var model = Modelled(events: events, budget: 1 << 20, format: format)
+        model.put("flags/a", "on", Self.hour)
+        let past = model.present
+        for value in ["1", "2"] { model.put("other", value) }
+        model.delete(prefix: "flags/")
+        model.put("flags/a", "off")
+        let reply = try RevertPlan(KeyRange(key: key), to: past, in: model.store).reply
+        #expect([reply.deletedCount, reply.skippedCount] == (isDeleted ? [1, 0] : [0, 1]))
+    }
+
     @Test("a purged permanent value is refused, and not skipped")
     func purged() {
         var model = model(events: 1, "on", Self.hour)

@@ -52,6 +52,8 @@ public struct ReplayRules: Hashable, Sendable {
 
     /// A revert deletes a permanent key as new, even if an expiring key had its name before.
     var takesNamesakesForNew: Bool { format >= 10 }
+    /// It does so too in a revert of one key to a version that its history lists.
+    var takesListedNamesakesForNew: Bool { format >= 11 }
 
     /// The most keys and lists of versions among which an undo searches for an old revision.
     var undoScansMax: Int { keepsSortedRuns ? .max : 2_000_000 }

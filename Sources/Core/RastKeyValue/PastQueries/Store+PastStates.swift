@@ -141,7 +141,13 @@ extension Store {
         let past = try revision(at: point)
         guard let past, past >= oldestReadable else {
             var unlimited = ScanBudget(limit: .max)
-            if let past, let listed = try? listedVersion(of: range, at: past, &unlimited) { return listed }
+            if let past, let listed = try? listedVersion(of: range, at: past, &unlimited) {
+                guard rules.takesListedNamesakesForNew else { return listed }
+                let current = tree.record(range.start.span)
+                return listed.map {
+                    ChangedKey(name: $0.name, past: effectiveState($0.past, beside: current))
+                }
+            }
             let point = past.map(PastPoint.revision) ?? point
             return try revertibleChanges(in: range, since: point, writesMax: writesMax)
         }

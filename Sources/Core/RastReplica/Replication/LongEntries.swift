@@ -6,6 +6,8 @@ internal import RastKeyValue
 struct LongEntries: Sendable {
     /// The start of the last iteration, if it applied or tried more than `longEntryKeys` keys.
     var appliedSince: Instant?
+    /// Until then, the others may still be busy with the entries of such an iteration.
+    fileprivate var excusedUntil = Instant(nanoseconds: 0)
     /// The leader's last message before a silence that was examined already.
     fileprivate var examinedContact: Instant?
 
@@ -31,9 +33,11 @@ extension Replica {
     mutating func excuseLongEntries() {
         // The others may only begin now, and may be slower.
         if let time = longEntries.appliedSince.take().map({ now - $0 }) {
-            raft.postponeTimeouts(
-                until: now + min(Interval(nanoseconds: 2 * time.nanoseconds), settings.lagMax))
+            let wait = min(Interval(nanoseconds: 2 * time.nanoseconds), settings.lagMax)
+            longEntries.excusedUntil = max(longEntries.excusedUntil, now + wait)
         }
+        // A message restarts the timeout, but the leader may have sent it before it stalled.
+        if now < longEntries.excusedUntil { raft.postponeTimeouts(until: longEntries.excusedUntil) }
         guard let deadline = raft.campaignDeadline, now >= deadline, raft.leader != nil,
             let heard = raft.leaderSupportedAt, exchange(&longEntries.examinedContact, with: heard) != heard,
             holdsLongEntry

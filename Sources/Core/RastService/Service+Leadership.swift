@@ -42,7 +42,7 @@ extension Service {
         } else if !view.members.contains(where: { $0.isVoter && $0.id != node }) {
             return Refusal(409, .notCaughtUp, "There is no other voter that could lead.")
         }
-        if transfer != nil {
+        if transfer != nil || transferTarget != nil {
             return Refusal(409, .changeInProgress, "A leadership transfer is already in progress.")
         }
         return nil

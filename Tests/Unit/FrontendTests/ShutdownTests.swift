@@ -67,6 +67,17 @@ import Testing
         #expect(isOtherLeading)
     }
 
+    @Test("a client's transfer is refused as a second one while the leader's own is under way")
+    func clientTransfer() throws {
+        let cluster = try ThreeNodes()
+        cluster.run(milliseconds: 1_100)
+        let leader = try #require(cluster.leader)
+        leader.service.replica.transferLeadership(to: nil)
+        cluster.delayed = try Self.transferTarget(of: leader, in: cluster)
+        let response = try LocalClient(leader).ask("POST /cluster/leader", "{}")
+        #expect(response.status == 409 && response.text.contains("change_in_progress"))
+    }
+
     @Test("one that its successor has removed owes no vote")
     func removed() throws {
         let cluster = try ThreeNodes()

@@ -67,7 +67,7 @@ import Testing
         #expect(isOtherLeading)
     }
 
-    @Test("a client's transfer is refused as a second one while the leader's own is under way")
+    @Test("a leadership transfer request fails with change_in_progress during an automatic transfer")
     func clientTransfer() throws {
         let cluster = try ThreeNodes()
         cluster.run(milliseconds: 1_100)

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct LongEntryTests {
     @Test(
-        "a follower waits for twice its own stall, even if it reads a message of the leader after it",
+        "a message from the leader does not shorten the extended election timeout after a long entry",
         arguments: [true, false])
     func messageAfterStall(isLong: Bool) {
         var member = Member(2, of: [1, 2, 3]) { $0.longEntryKeys = isLong ? 10 : 10_000 }

@@ -96,8 +96,9 @@ export class Cluster {
    * @param {RetryPlan} plan @param {Lane} lane @param {Scope} scope
    */
   async #attempt(plan, lane, scope) {
-    const endpoint = this.nodes.preferred;
+    const endpoint = this.nodes.preferredExcept(plan.skippedEndpoints);
     const start = now();
+    const hasAmpleTime = plan.extendPatience(this.nodes.responseTimes.toleranceMs);
     let isThrottled = true;
     function leaveThrottle() {
       if (isThrottled) lane.throttle.leave();
@@ -121,7 +122,11 @@ export class Cluster {
       // A node that serves other requests is only slow. If all calls left it, their handshakes would add to the load.
       const isSlow = error.isTimeout && plan.isFirstAttempt && lane.hasServedSince(endpoint, (start + now()) / 2);
       // All nodes forward writes to the same overloaded leader.
-      if (!error.retryAfterMs && !isSlow) this.nodes.leave(endpoint);
+      if (!error.retryAfterMs && !isSlow) {
+        // Without ample time, an attempt can time out at a healthy node. So the other requests stay there.
+        if (!error.isTimeout || hasAmpleTime) this.nodes.leave(endpoint);
+        if (!hasAmpleTime || plan.skippedEndpoints.length) plan.skippedEndpoints.push(endpoint);
+      }
       return plan.delayAfter(error, endpoint);
     } finally {
       leaveThrottle();

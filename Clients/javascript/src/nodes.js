@@ -1,6 +1,7 @@
 // Chooses the node for the next attempt, and keeps a client from using two clusters.
 import { now } from './clock.js';
 import { NodeFailure, RastError } from './errors.js';
+import { ResponseTimes } from './response-times.js';
 import { within } from './waiting.js';
 
 /** @typedef {import('./http.js').Lane} Lane */
@@ -12,13 +13,14 @@ const NEW_CLIENT_GRACE_MS = 200;
 const KNOWN_CLUSTER_GRACE_MS = 2000;
 
 /**
- * A node is asked for its cluster id before it is used, and again after any failure. An id that the client has not
+ * A node is asked for its cluster id before it is used, and again after a failover. An id that the client has not
  * adopted yet is compared with those of the other endpoints. If all that respond agree, the client adopts it, which
  * is how it follows a restore. Otherwise a new client refuses to guess, and a running client skips that node.
  */
 export class Nodes {
   /** @type {string | undefined} */
   clusterId;
+  responseTimes = new ResponseTimes();
   #settings;
   #preferred = 0;
   /** @type {Map<string, number>} */
@@ -37,11 +39,26 @@ export class Nodes {
     return this.#settings.endpoints[this.#preferred % this.#settings.endpoints.length];
   }
 
+  /**
+   * The first endpoint, from the preferred one on, that is not in the list. If all are, it is the preferred one.
+   * @param {string[]} skipped
+   */
+  preferredExcept(skipped) {
+    const { endpoints } = this.#settings;
+    for (let step = 0; step < endpoints.length; step += 1) {
+      const endpoint = endpoints[(this.#preferred + step) % endpoints.length];
+      if (!skipped.includes(endpoint)) return endpoint;
+    }
+    return this.preferred;
+  }
+
   /** @param {string} endpoint */
   leave(endpoint) {
-    this.#checkedUntil.clear();
+    this.#checkedUntil.delete(endpoint);
     // Concurrent calls report the same failure, and only the first one moves on.
-    if (endpoint === this.preferred) this.#preferred += 1;
+    if (endpoint !== this.preferred) return;
+    this.#checkedUntil.clear();
+    this.#preferred += 1;
   }
 
   /** @param {Lane} lane @param {string} endpoint @param {Omit<import('./http.js').Attempt, 'credentials'>} attempt */
@@ -63,6 +80,8 @@ export class Nodes {
     const start = now();
     if (start < (this.#checkedUntil.get(endpoint) ?? 0)) return;
     const reply = await this.probe(lane, endpoint, { ...limits, target: '/status' });
+    // Any time beyond the limit was spent in a blocked event loop.
+    if (reply.isSuccess) this.responseTimes.note(endpoint, Math.min(now() - start, limits.silenceMs));
     const { cluster } = reply.fields();
     const isStarting = !cluster?.id && (cluster || reply.status === 429 || reply.status >= 500);
     if (isStarting && this.clusterId) {
@@ -109,6 +128,7 @@ export class Nodes {
     }
     if (this.clusterId && this.clusterId !== found) {
       console.warn(`rast: the cluster was restored or replaced, and its id is now ${found}`);
+      this.#checkedUntil.clear();
     }
     this.clusterId = found;
   }

@@ -7,7 +7,7 @@ import { TIMEOUT_MS_MAX } from './settings.js';
  * @typedef {object} Terms
  * @property {import('./waiting.js').Signal} [signal]
  * @property {number} [deadline] Replaces the timeout.
- * @property {number} [patienceMs] The silence after which the first attempt is abandoned.
+ * @property {number} [patienceMs] The silence after which the first attempt is abandoned, even if nodes are slow.
  * @property {string} [clusterId] Set if the request has a meaning only in this cluster.
  * @property {'calls' | 'background' | 'renewals'} [lane]
  * @property {boolean} [isReadOnly]
@@ -62,14 +62,18 @@ export const limitOf = timeoutMs => Math.min(timeoutMs || PATIENCE_MS, TIMEOUT_M
  *
  * A client cannot tell a frozen node from a slow cluster. It leaves a silent node after 1 s, but doubles its patience
  * each time, so that a slow cluster eventually gets enough time to respond. With a timeout below 3 s, the first node
- * gets a third of it, which leaves the doubled time for the second node.
+ * gets a third of it, which leaves the doubled time for the second node. If several nodes have recently been slow, an
+ * attempt gets more time, unless a lease could expire meanwhile.
  */
 export class RetryPlan {
+  /** @type {string[]} The endpoints that this request has left, although the other requests still use them. */
+  skippedEndpoints = [];
   #request;
   #nodeCount;
   #slots;
   #waitUntil;
   #firstPatienceMs;
+  #isUrgent;
   #isSingleAttempt;
   #clusterId;
   #isWrite;
@@ -86,6 +90,7 @@ export class RetryPlan {
   #reasons = new Map();
   #failures = 0;
   #timeouts = 0;
+  #patienceMsMin = 0;
   #tlsMismatches = 0;
 
   /**
@@ -110,6 +115,8 @@ export class RetryPlan {
     const isKeepalive = /^\/leases\/\d+\/keepalive$/.test(path);
     this.#isWrite = !(request.isReadOnly || isKeepalive || ['GET', 'HEAD', 'OPTIONS'].includes(method));
     this.#needsSlot = this.#isWrite && !this.#isRepeatableWithoutSlot && !UNREPEATABLE_ROUTES.test(path);
+    // A waiter renews its lease between its polls, which are writes.
+    this.#isUrgent = isKeepalive || Boolean(request.patienceMs) || (waitMs > 0 && this.#isWrite);
     this.isLongPoll = waitMs > 0;
     this.isLongRead = waitMs > POLL_MS && !this.#isWrite;
   }
@@ -131,7 +138,17 @@ export class RetryPlan {
   }
 
   get patienceMs() {
-    return Math.min(this.#firstPatienceMs * 2 ** this.#timeouts, PATIENCE_MS_MAX, this.msLeft);
+    const wantedMs = Math.max(this.#firstPatienceMs * 2 ** this.#timeouts, this.#patienceMsMin);
+    return Math.min(wantedMs, PATIENCE_MS_MAX, this.msLeft);
+  }
+
+  /**
+   * Gives the next attempt at least this much time if possible, and returns whether it has that much.
+   * @param {number} toleranceMs
+   */
+  extendPatience(toleranceMs) {
+    if (!this.#isUrgent) this.#patienceMsMin = toleranceMs;
+    return this.patienceMs >= Math.min(toleranceMs, PATIENCE_MS_MAX);
   }
 
   /** A call can be overdue after waiting for its turn, or after a pause in which nodes forgot its idempotency key. */

@@ -7,8 +7,10 @@ import signal
 import socket
 import subprocess
 import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
-from faulty_proxy import FROZEN_STREAM, LOST_RESPONSE, FaultyProxy
+from faulty_proxy import FROZEN_STREAM, LOST_RESPONSE, SLOW_RESPONSE, FaultyProxy
 from lib.cluster import NODES, SMALL_FILES, Cluster, wait_until
 from lib.cluster import call as http_call
 from remote import equal
@@ -99,6 +101,41 @@ def a_frozen_stream_is_noticed_although_other_requests_succeed(site, clients) ->
         equal([each["path"] for proxy in proxies for each in proxy.requests if "/readyz" in each["path"]], [])
         for rast in others:
             rast.close()
+
+
+@contextlib.contextmanager
+def slow_proxy(site) -> Iterator[FaultyProxy]:
+    with FaultyProxy(site.cluster) as proxy:
+        proxy.faults, proxy.faulty_methods = itertools.repeat(SLOW_RESPONSE), {"GET"}
+        yield proxy
+
+
+def a_client_stays_with_its_node_if_all_nodes_are_slow(site, clients) -> None:
+    def check(rast) -> None:
+        with slow_proxy(site) as first, slow_proxy(site) as second:
+            rast = rast.another(endpoints=[first.url, second.url])
+
+            def uses_one_node() -> bool:
+                first.requests, second.requests = [], []
+                rast.start("get", "absent", timeout=0.5).fails("unreachable")
+                equal(rast.get("absent"), None)
+                return not (first.requests and second.requests)
+            wait_until(f"{rast.name} has learned that both nodes are slow", uses_one_node, seconds=60, every=0)
+            rast.close()
+    with ThreadPoolExecutor(len(clients)) as threads:
+        list(threads.map(check, clients))
+
+
+def a_client_leaves_a_slow_node_for_a_fast_one(site, clients) -> None:
+    """The first call stays at the second node, because it has doubled its patience by then."""
+    def check(rast) -> None:
+        with slow_proxy(site) as first, slow_proxy(site) as second, FaultyProxy(site.cluster) as fast:
+            rast = rast.another(endpoints=[first.url, second.url, fast.url])
+            equal([rast.get("absent"), rast.get("absent")], [None, None])
+            assert any(request["path"].startswith("/kv") for request in fast.requests), rast.name
+            rast.close()
+    with ThreadPoolExecutor(len(clients)) as threads:
+        list(threads.map(check, clients))
 
 
 def a_revoked_token_is_reported_and_can_be_replaced(site, clients):
@@ -283,7 +320,8 @@ def services_follow_a_restore_although_hosts_stay_lost(site, clients):
 QUICK = [
     a_revoked_token_is_reported_and_can_be_replaced, a_lock_that_survives_an_outage_stays_with_its_holder,
     a_stall_loses_no_large_response, a_large_response_is_repeated_after_a_failover_and_a_restart,
-    a_frozen_stream_is_noticed_although_other_requests_succeed,
+    a_frozen_stream_is_noticed_although_other_requests_succeed, a_client_stays_with_its_node_if_all_nodes_are_slow,
+    a_client_leaves_a_slow_node_for_a_fast_one,
 ]
 # The restore comes last, because it leaves a single node.
 LONG = [

@@ -42,10 +42,14 @@ class Cluster:
             turn = request.lane and gate(self.runtime, request.lane, request.lane.width, plan.deadline, plan.timed_out)
             async with turn or contextlib.nullcontext():
                 endpoint = self.nodes.preferred
+                has_ample_time = plan.extend_patience(self.nodes.response_times.tolerance)
                 outcome = await self._attempt(plan, endpoint)
-                # Another node has no connections yet, and would forward writes to the same overloaded leader.
-                if isinstance(outcome, NodeFailure) and not (outcome.is_overload or self.runtime.is_closed):
-                    self.nodes.leave(endpoint)
+                if isinstance(outcome, NodeFailure) and not self.runtime.is_closed:
+                    # Another node has no connections yet, and would forward writes to the same overloaded leader.
+                    # Without ample time, the attempt could have timed out at a healthy node.
+                    is_slow = outcome.is_overload or (outcome.is_timeout and not has_ample_time)
+                    if not is_slow:
+                        self.nodes.leave(endpoint)
             if isinstance(outcome, Reply):
                 return outcome
             if isinstance(outcome, RastError):

@@ -3,6 +3,7 @@ import contextlib
 
 from ._errors import NodeFailure, RastError, logger
 from ._process import now
+from ._response_times import ResponseTimes
 from ._runtime import Attempt, Reply, Runtime
 from ._settings import Settings
 
@@ -23,7 +24,7 @@ async def probe(settings: Settings, runtime: Runtime, endpoint: str, path: str, 
 
 
 class Nodes:
-    """Chooses an endpoint. A node is asked for its cluster id before it is used, and again after any failure.
+    """Chooses an endpoint. A node is asked for its cluster id before it is used, and again after a failover.
 
     Threads share this state without a lock, which a fork could leave locked. A race costs only an additional check.
     """
@@ -33,6 +34,7 @@ class Nodes:
         self._settings = settings
         self._origin = origin
         self._identity: Identity = origin._identity if origin else Identity(settings)
+        self.response_times: ResponseTimes = origin.response_times if origin else ResponseTimes(settings.endpoints)
         self._preferred: int | None = None
         self._checked_until: dict[tuple[str, str | None], float] = {}
 
@@ -62,6 +64,8 @@ class Nodes:
         if start < self._checked_until.get((endpoint, self.cluster_id), 0):
             return
         reply = await probe(self._settings, runtime, endpoint, "/status", timeout)
+        if reply.status < 300:
+            self.response_times.note(endpoint, now() - start)
         found = _cluster_id(reply)
         is_starting = not found and ("cluster" in reply.fields() or reply.status == 429 or reply.status >= 500)
         if is_starting and self.cluster_id:

@@ -28,6 +28,7 @@ NOT_APPLIED_CODES = {
 }
 # Nodes store these refusals under the idempotency key, so they hold for earlier attempts too.
 SETTLING_CODES = {"condition_failed", "key_not_found", "lease_not_found", "lease_exists"}
+PATIENCE = 1
 PATIENCE_MAX = 8
 # A read of a range with one of these parameters is a search, which can keep a healthy node busy for seconds.
 SEARCH_PARAMETERS = {"history", "diff", "at"}
@@ -67,8 +68,8 @@ class Request:
     wait: float = 0
     # Replaces the client's timeout.
     timeout: float | None = None
-    # The silence after which the first attempt is abandoned, unless the timeout is short.
-    patience: float = 1
+    # The silence after which the first attempt is abandoned, even if nodes are slow. A short timeout reduces it.
+    patience: float | None = None
     # None for a request that would occupy a lane for too long, or must not wait for one.
     lane: Lane | None = CALLS
     # Set if the request has a meaning only in this cluster.
@@ -89,7 +90,8 @@ class RetryPlan:
     for the second attempt, for example, says nothing about the first.
 
     A client cannot tell a frozen node from a slow cluster. It leaves a silent node after 1 s or a third of the timeout,
-    but doubles its patience each time, so that a slow cluster eventually gets enough time to respond.
+    but doubles its patience each time, so that a slow cluster eventually gets enough time to respond. If several nodes
+    have recently been slow, the first attempt gets more time.
     """
 
     def __init__(self, request: Request, default_timeout: float, node_count: int, slots: PerProcess[Slots]) -> None:
@@ -102,7 +104,8 @@ class RetryPlan:
         timeout = timeout or ONE_ATTEMPT_SECONDS
         self._wait_until = now() + request.wait
         self.deadline = self._wait_until + timeout
-        self._patience = min(request.patience, timeout / 3 if node_count > 1 else timeout)
+        self._patience = min(request.patience or PATIENCE, timeout / 3 if node_count > 1 else timeout)
+        self._patience_min = 0.0
         # A shorter attempt would hardly succeed, and would only leave a write in doubt.
         self._shortest_attempt = max(self._patience / 10, 0.001)
         self._reasons: dict[str, str] = {}
@@ -134,7 +137,18 @@ class RetryPlan:
 
     @property
     def patience(self) -> float:
-        return max(min(self._patience, self._time_left), self._shortest_attempt)
+        wanted = max(self._patience, self._patience_min)
+        return max(min(wanted, self._time_left), self._shortest_attempt)
+
+    def extend_patience(self, tolerance: float) -> bool:
+        """Gives the next attempt at least this much time, and returns whether that much is left.
+
+        A renewal keeps its own patience, because it must leave a frozen node before its lease expires.
+        """
+        if self._request.patience:
+            return True
+        self._patience_min = min(tolerance, PATIENCE_MAX)
+        return self._time_left >= self._patience_min
 
     def check_deadline(self) -> None:
         """A call can be overdue after waiting for its lane, or after a pause in which nodes forgot its key."""

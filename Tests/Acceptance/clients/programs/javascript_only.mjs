@@ -12,6 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { Rast } from 'rast-client';
 import { parse, stringify } from './node_modules/rast-client/src/json.js';
+import { ResponseTimes } from './node_modules/rast-client/src/response-times.js';
 
 const rast = new Rast();
 
@@ -493,6 +494,34 @@ await test('a short timeout leaves time for another node, and is an upper limit'
   await assert.rejects(new Rast({ endpoints: frozen }).put('a', 'b', { timeoutMs: 100 }), { code: 'unreachable' });
   assert.ok(performance.now() - start < 5000);
   silent.close();
+});
+
+await test('the tolerance requires two slow nodes', () => {
+  const times = new ResponseTimes();
+  times.note('a', 3000);
+  assert.equal(times.toleranceMs, 0);
+  times.note('b', 2000);
+  times.note('b', 1);
+  times.note('c', 1);
+  assert.equal(times.toleranceMs, 4000);
+});
+
+await test('if two nodes are slow, a keepalive leaves a silent node early, and the calls stay there', async () => {
+  const attempts = [];
+  async function slowFetch(url) {
+    const { hostname, pathname, searchParams } = new URL(url);
+    if (pathname === '/status') return sleep(700, new Response('{"cluster":{"id":"a"}}'));
+    attempts.push({ node: hostname, timeoutMs: parseInt(searchParams.get('timeout')) });
+    if (hostname === 'a') return new Response('{"code":"shutting_down"}', { status: 503 });
+    return hostname === 'b' && pathname.endsWith('/keepalive') ? new Promise(() => {}) : new Response('{}');
+  }
+  const client = new Rast({ endpoints: ['http://a', 'http://b', 'http://c'], fetch: slowFetch });
+  await client.request('GET', '/kv/key');
+  await client.request('POST', '/leases/1/keepalive');
+  await client.request('GET', '/kv/key');
+  assert.deepEqual(attempts.map(each => each.node), ['a', 'b', 'b', 'c', 'b']);
+  assert.equal(attempts[2].timeoutMs, 900);
+  assert.ok(attempts[4].timeoutMs > 1200);
 });
 
 /** Runs `use` with a client of a node for which `respond` answers all requests except those for its status. */

@@ -12,6 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 from rast import AsyncRast, Rast, RastError
+from rast._process import PerProcess, now
+from rast._response_times import ResponseTimes
+from rast._retries import Request, RetryPlan
+from rast._slots import Slots
 
 
 class PythonTests(unittest.TestCase):
@@ -42,6 +46,23 @@ class PythonTests(unittest.TestCase):
             self.assertEqual(len(set(sums)), 40)
             self.assertEqual([entry.value for entry in rast.list("forked/")], ["parent", "45"])
             self.assertEqual(rast.entry("lock/forked").lease, lock.lease)
+
+    def test_the_tolerance_requires_two_nodes_that_were_recently_slow(self):
+        times = ResponseTimes(["a", "b", "c"])
+        times.note("a", 3)
+        self.assertEqual(times.tolerance, 0)
+        times.note("b", 2)
+        times.note("b", 0.001)
+        times.note("c", 0.001)
+        self.assertEqual(times.tolerance, 4)
+        with mock.patch("rast._response_times.now", return_value=now() + 11):
+            self.assertEqual(times.tolerance, 0)
+
+    def test_slow_nodes_do_not_extend_the_patience_of_a_renewal(self):
+        request = Request("POST", "/leases/1/keepalive", patience=0.5, timeout=7)
+        plan = RetryPlan(request, 30, 3, PerProcess(Slots))
+        self.assertTrue(plan.extend_patience(8))
+        self.assertEqual(plan.patience, 0.5)
 
     def test_a_client_serves_a_large_batch_in_each_of_several_loops(self):
         rast = AsyncRast()

@@ -65,23 +65,25 @@ class Faults:
         self.prepare_token()
         self.rotate_token()
 
-    def run(self, seconds: float, new_binary: str | None) -> None:
+    def run(self, seconds: float, new_binary: str | None, await_recovery: Callable[[], None]) -> None:
         """Each round has every fault once. With a new binary, each of the first rounds upgrades a node."""
         deadline = time.monotonic() + seconds
         outdated = self.chance.sample(NODES, len(NODES)) if new_binary else []
         old_format = self.active_format()
         while True:
-            self.run_round()
+            self.run_round(await_recovery)
             if new_binary and outdated:
+                await_recovery()
                 self.upgrade(outdated.pop(), new_binary)
             elif time.monotonic() > deadline:
                 break
         if new_binary:
             print(f"the active format was {old_format}, and is now {self.active_format()}", flush=True)
 
-    def run_round(self) -> None:
+    def run_round(self, await_recovery: Callable[[], None]) -> None:
         faults: list[Callable[[], None]] = [self.kill_leader, self.restart, self.freeze, self.silence]
         for fault in self.chance.sample(faults, len(faults)):
+            await_recovery()
             self.prepare_token()
             time.sleep(self.chance.uniform(1, 3))
             print(f"fault: {fault.__name__.replace('_', ' ')}", flush=True)

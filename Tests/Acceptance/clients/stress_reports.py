@@ -1,14 +1,17 @@
 """Checks what the workers of check-stress report. Each report is a JSON object on one line, with one of these events:
 
-    ready                      the tasks are running, so faults may begin
-    added     key, sum         a call has incremented this counter, whose key starts with `count/`
+    ready                      the burst is over, and the worker waits for its number of tasks
+    added     key, sum,        a call has incremented this counter, whose key starts with `count/`
+              start, end
     unknown   key              a call may have incremented it
-    held      key, fence,      a lock was certainly held between these two times, in seconds of CLOCK_MONOTONIC
+    held      key, fence,      a lock was certainly held between these two times
               start, end
     done      kind, rounds     the tasks of this kind have finished, after this many successful rounds in all
-    error     kind, code       a task has met a documented type of error
+    error     kind, code, text a task has met a documented type of error
     failure   text             the worker has seen a broken promise, or any other type of error
     closed                     all tasks have finished, and the client is closed
+
+Times are in seconds of CLOCK_MONOTONIC.
 """
 from collections import Counter, defaultdict
 from collections.abc import Iterator
@@ -51,14 +54,17 @@ def overlapping_locks(reports: list[Report]) -> Iterator[str]:
 
 def problems(reports: list[Report]) -> list[str]:
     found = list(overlapping_locks(reports))
+    # One example of each, because their texts vary.
+    errors = {}
     for report in reports:
         if report["event"] == "failure":
             found.append(f"{report['worker']}: {report['text']}")
         elif report["event"] == "error" and report["code"] not in ALLOWED_CODES[report["kind"]]:
-            found.append(f"{report['worker']}: a task of the kind '{report['kind']}' has failed with {report['code']}")
+            errors[report["worker"], report["kind"], report["code"]] = report["text"]
         elif report["event"] == "done" and not report["rounds"]:
             found.append(f"{report['worker']}: no task of the kind '{report['kind']}' has ever succeeded")
-    return found
+    return found + [f"{worker}: a task of the kind '{kind}' has failed with {text}"
+                    for (worker, kind, _), text in errors.items()]
 
 
 def summary(reports: list[Report]) -> str:

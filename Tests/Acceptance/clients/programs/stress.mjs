@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Rast, RastError } from 'rast-client';
 
-const [name, seed, taskCount, kindList] = process.argv.slice(2);
+const [name, seed, kindList] = process.argv.slice(2);
 const kinds = kindList.split(',');
 const LOCKS = ['lock/shared', 'election/shared'];
 const BURST = 300;
@@ -19,9 +19,6 @@ const times = (count, make) => Array.from({ length: count }, (_, index) => make(
 let isStopping = false;
 // The duration of the last call that had ample time, in seconds.
 let latency = 0;
-// A fault delays too few of these calls to change their median. A lack of CPU time delays them all.
-let latencies = [0];
-const medianLatency = () => [...latencies].sort((a, b) => a - b)[latencies.length >> 1];
 
 function generator(number) {
   let state = (Number(seed) * 7919 + number * 104_729) % 2_147_483_646 + 1;
@@ -37,9 +34,10 @@ async function until(what, holds) {
 
 /** Reports the outcome of a call that increments a counter, unless it returns null. */
 async function increment(key, call) {
+  const start = seconds();
   try {
     const sum = await call();
-    if (sum !== null) report('added', { key, sum: Number(sum) });
+    if (sum !== null) report('added', { key, sum: Number(sum), start, end: seconds() });
     return sum;
   } catch (error) {
     if (error.mayBeApplied !== false) report('unknown', { key });
@@ -65,7 +63,6 @@ const ROUNDS = {
     const start = seconds();
     await increment('count/exact', () => rast.add('count/exact'));
     latency = seconds() - start;
-    latencies = [...latencies.slice(-44), latency];
   },
 
   /** The timeouts grow with the latency, because on a slow machine no call could finish within a second. */
@@ -141,7 +138,7 @@ async function attempt(kind, action) {
     await action();
     successes[kind] += 1;
   } catch (error) {
-    if (error instanceof RastError) report('error', { kind, code: error.code });
+    if (error instanceof RastError) report('error', { kind, code: error.code, text: error.message });
     else report('failure', { text: `${kind}: ${error.stack}` });
   }
 }
@@ -150,8 +147,7 @@ async function repeat(number) {
   const kind = kinds[number % kinds.length];
   const random = generator(number);
   while (!isStopping) {
-    // On a slow machine, a worker's tasks must not wait for each other until their calls time out.
-    await sleep(1000 * ((PAUSES[kind] ?? 4) + 10 * medianLatency()) * random());
+    await sleep(1000 * (PAUSES[kind] ?? 4) * random());
     await attempt(kind, () => ROUNDS[kind](random, number));
   }
 }
@@ -183,8 +179,9 @@ const input = createInterface(process.stdin)[Symbol.asyncIterator]();
 await rast.lock(`election/${name}`, async leadership => {
   const burst = index => rast.lock(`lock/order/${name}/${index}`, () => sleep(10), { timeoutMs: 60_000 });
   await attempt('burst', () => Promise.all(times(BURST, burst)));
-  const tasks = Promise.all(times(Number(taskCount), repeat));
   report('ready');
+  const taskCount = Number((await input.next()).value);
+  const tasks = Promise.all(times(taskCount, repeat));
   await input.next();
   isStopping = true;
   await awaitTasks(tasks);

@@ -8,7 +8,6 @@ import contextlib
 import inspect
 import json
 import random
-import statistics
 import sys
 import threading
 import time
@@ -17,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from rast import AsyncRast, Rast, RastError
 
-NAME, SEED, TASK_COUNT, KINDS = sys.argv[1], sys.argv[2], int(sys.argv[3]), sys.argv[4].split(",")
+NAME, SEED, KINDS = sys.argv[1], sys.argv[2], sys.argv[3].split(",")
 IS_ASYNC = NAME == "asyncio"
 LOCKS = ["lock/shared", "election/shared"]
 BURST = 300
@@ -31,8 +30,6 @@ stopping = threading.Event()
 successes = collections.Counter()
 # The duration of the last call that had ample time.
 latency = 0.0
-# A fault delays too few of these calls to change their median. A lack of CPU time delays them all.
-latencies = collections.deque([0.0], maxlen=45)
 
 
 def report(event, **fields):
@@ -88,6 +85,7 @@ async def until(what, holds):
 
 async def increment(key, call):
     """Reports the outcome of a call that increments a counter, unless it returns None."""
+    start = time.monotonic()
     try:
         total = await result(call())
     except BaseException as error:
@@ -95,7 +93,7 @@ async def increment(key, call):
             report("unknown", key=key)
         raise
     if total is not None:
-        report("added", key=key, sum=int(total))
+        report("added", key=key, sum=int(total), start=start, end=time.monotonic())
 
 
 async def take_lock(key, seconds=0, **options):
@@ -108,7 +106,6 @@ async def count(*_):
     start = time.monotonic()
     await increment("count/exact", lambda: rast.add("count/exact"))
     latency = time.monotonic() - start
-    latencies.append(latency)
 
 
 async def hurry(chance, _):
@@ -211,7 +208,7 @@ async def attempt(kind, coroutine):
         with output:
             successes[kind] += 1
     except RastError as error:
-        report("error", kind=kind, code=error.code)
+        report("error", kind=kind, code=error.code, text=str(error))
     except Exception:
         report("failure", text=f"{kind}: {traceback.format_exc(-2)}")
 
@@ -219,18 +216,20 @@ async def attempt(kind, coroutine):
 async def repeat(number, finished):
     kind, chance = KINDS[number % len(KINDS)], random.Random(f"{SEED} {NAME} {number}")
     while not stopping.is_set():
-        # On a slow machine, a worker's tasks must not wait for each other until their calls time out.
-        await sleep((PAUSES.get(kind, 4) + 10 * statistics.median(latencies)) * chance.random())
+        await sleep(PAUSES.get(kind, 4) * chance.random())
         await attempt(kind, ROUNDS[kind](chance, number))
     finished.append(number)
 
 
-async def await_stop(finished):
-    report("ready")
-    await result(asyncio.to_thread(sys.stdin.readline) if IS_ASYNC else sys.stdin.readline())
+async def read_line() -> str:
+    return await result(asyncio.to_thread(sys.stdin.readline) if IS_ASYNC else sys.stdin.readline())
+
+
+async def await_stop(finished, task_count):
+    await read_line()
     stopping.set()
     # A watch ends only at an event, so this keeps counting until the tasks have finished.
-    while len(finished) < TASK_COUNT:
+    while len(finished) < task_count:
         await attempt("count", count())
         await sleep(0.2)
 
@@ -265,8 +264,9 @@ async def main():
     async with entered(rast.lock(f"election/{NAME}", ttl=20)) as leadership:
         orders = [take_lock(f"lock/order/{NAME}/{index}", 0.01, timeout=60) for index in range(BURST)]
         await attempt("burst", together(*orders))
-        finished = []
-        await together(*(repeat(number, finished) for number in range(TASK_COUNT)), await_stop(finished))
+        report("ready")
+        finished, task_count = [], int(await read_line())
+        await together(*(repeat(number, finished) for number in range(task_count)), await_stop(finished, task_count))
         if leadership.lost.is_set():
             report("failure", text="the lock of the election was lost")
     if "cancel" in KINDS:

@@ -24,8 +24,8 @@ final class StressWorker: Sendable {
             do {
                 try await kind == "count" ? count() : countUnderLock()
                 rounds += 1
-            } catch RastError.refused(_, let code, _) {
-                Self.report("error", ["kind": kind, "code": code])
+            } catch RastError.refused(_, let code, let detail) {
+                Self.report("error", ["kind": kind, "code": code, "text": "\(code): \(detail)"])
             } catch RastError.lockLost, RastError.outcomeUnknown {
                 // The test freezes nodes and revokes tokens, so both are correct results.
             } catch {
@@ -59,7 +59,9 @@ final class StressWorker: Sendable {
 
     private func increment(_ key: String, by write: () async throws -> Int64) async throws {
         do {
-            Self.report("added", ["key": key, "sum": try await write()])
+            let start = Self.now
+            let sum = try await write()
+            Self.report("added", ["key": key, "sum": sum, "start": start, "end": Self.now])
         } catch {
             if case RastError.outcomeUnknown = error { Self.report("unknown", ["key": key]) }
             if error is CancellationError { Self.report("unknown", ["key": key]) }
@@ -69,12 +71,10 @@ final class StressWorker: Sendable {
 }
 
 /// Reads on a thread of its own, so that no task is blocked.
-func awaitInput() async {
+@discardableResult
+func awaitInput() async -> String? {
     await withCheckedContinuation { continuation in
-        Thread.detachNewThread {
-            _ = readLine()
-            continuation.resume()
-        }
+        Thread.detachNewThread { continuation.resume(returning: readLine()) }
     }
 }
 
@@ -83,7 +83,6 @@ func work(tasks: Int, kinds: [String]) async throws {
     let running = (0..<tasks).map { kinds[$0 % kinds.count] }.map { kind in
         (kind: kind, task: Task { await worker.run(kind) })
     }
-    StressWorker.report("ready")
     await awaitInput()
     worker.isStopping.store(true, ordering: .relaxed)
     var rounds: [String: Int] = [:]
@@ -91,9 +90,11 @@ func work(tasks: Int, kinds: [String]) async throws {
     for (kind, count) in rounds { StressWorker.report("done", ["kind": kind, "rounds": count]) }
 }
 
+StressWorker.report("ready")
+let taskCount = await awaitInput().flatMap { Int($0) } ?? 0
 // The other workers divide their tasks among all kinds, so this one takes the same number per kind.
-let asked = CommandLine.arguments[4].split(separator: ",").map(String.init)
+let asked = CommandLine.arguments[3].split(separator: ",").map(String.init)
 let kinds = asked.filter(["count", "lock"].contains)
-try await work(tasks: (Int(CommandLine.arguments[3]) ?? 0) * kinds.count / asked.count, kinds: kinds)
+try await work(tasks: taskCount * kinds.count / asked.count, kinds: kinds)
 StressWorker.report("closed")
 await awaitInput()

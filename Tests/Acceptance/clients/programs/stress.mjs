@@ -11,12 +11,17 @@ const BURST = 300;
 // The longest pause between rounds, in seconds. Impatient calls abandon their connections and do not slow down with
 // the cluster, so frequent ones would swamp a slow machine with TLS handshakes.
 const PAUSES = { count: 2, hurry: 10, cancel: 10 };
+// No round begins while an increment has been running for longer than this.
+const BACKLOG_SECONDS = 1.5;
 
 const rast = new Rast();
 const report = (event, fields) => console.log(JSON.stringify({ event, ...fields }));
 const seconds = () => Number(process.hrtime.bigint()) / 1e9;
 const times = (count, make) => Array.from({ length: count }, (_, index) => make(index));
 let isStopping = false;
+// When each of the running increments began.
+const incrementStarts = new Set();
+const hasBacklog = () => [...incrementStarts].some(start => seconds() > start + BACKLOG_SECONDS);
 // The duration of the last call that had ample time, in seconds.
 let latency = 0;
 
@@ -35,6 +40,7 @@ async function until(what, holds) {
 /** Reports the outcome of a call that increments a counter, unless it returns null. */
 async function increment(key, call) {
   const start = seconds();
+  incrementStarts.add(start);
   try {
     const sum = await call();
     if (sum !== null) report('added', { key, sum: Number(sum), start, end: seconds() });
@@ -42,6 +48,8 @@ async function increment(key, call) {
   } catch (error) {
     if (error.mayBeApplied !== false) report('unknown', { key });
     throw error;
+  } finally {
+    incrementStarts.delete(start);
   }
 }
 
@@ -147,7 +155,7 @@ async function repeat(number) {
   const kind = kinds[number % kinds.length];
   const random = generator(number);
   while (!isStopping) {
-    await sleep(1000 * (PAUSES[kind] ?? 4) * random());
+    do await sleep(1000 * (PAUSES[kind] ?? 4) * random()); while (hasBacklog());
     await attempt(kind, () => ROUNDS[kind](random, number));
   }
 }

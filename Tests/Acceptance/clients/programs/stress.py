@@ -23,11 +23,15 @@ BURST = 300
 # The longest pause between rounds, in seconds. Impatient calls abandon their connections and do not slow down with
 # the cluster, so frequent ones would swamp a slow machine with TLS handshakes.
 PAUSES = {"count": 2, "hurry": 10, "cancel": 10}
+# No round begins while an increment has been running for longer than this.
+BACKLOG_SECONDS = 1.5
 
 rast = AsyncRast() if IS_ASYNC else Rast()
 output = threading.Lock()
 stopping = threading.Event()
 successes = collections.Counter()
+# When each of the running increments began.
+increment_starts: list[float] = []
 # The duration of the last call that had ample time.
 latency = 0.0
 
@@ -86,12 +90,15 @@ async def until(what, holds):
 async def increment(key, call):
     """Reports the outcome of a call that increments a counter, unless it returns None."""
     start = time.monotonic()
+    increment_starts.append(start)
     try:
         total = await result(call())
     except BaseException as error:
         if getattr(error, "may_be_applied", True):
             report("unknown", key=key)
         raise
+    finally:
+        increment_starts.remove(start)
     if total is not None:
         report("added", key=key, sum=int(total), start=start, end=time.monotonic())
 
@@ -213,10 +220,16 @@ async def attempt(kind, coroutine):
         report("failure", text=f"{kind}: {traceback.format_exc(-2)}")
 
 
+def has_backlog() -> bool:
+    return any(time.monotonic() > start + BACKLOG_SECONDS for start in increment_starts.copy())
+
+
 async def repeat(number, finished):
     kind, chance = KINDS[number % len(KINDS)], random.Random(f"{SEED} {NAME} {number}")
     while not stopping.is_set():
         await sleep(PAUSES.get(kind, 4) * chance.random())
+        while has_backlog():
+            await sleep(PAUSES.get(kind, 4) * chance.random())
         await attempt(kind, ROUNDS[kind](chance, number))
     finished.append(number)
 
